@@ -33,12 +33,23 @@ static uint32_t block_size(uint32_t size)
                         : (block + 63) / 64 * 64;
 }
 
+static struct page *set_block(struct pages *pages, uint32_t id, uint32_t handle)
+{
+    struct page_place *place = place_of(pages, id);
+    place->handle = handle;
+    place->page = (struct page *)slab_at(&pages->slab, handle);
+    return place->page;
+}
+
+static struct page *new_block(struct pages *pages, uint32_t id, uint32_t size)
+{
+    return set_block(pages, id, slab_alloc(&pages->slab, &pages->memory, block_size(size)));
+}
+
 static void free_block(struct pages *pages, uint32_t handle)
 {
-    if (slab_free(&pages->slab, &pages->memory, handle) != 0) {
-        const struct page *moved = (const struct page *)slab_at(&pages->slab, handle);
-        place_of(pages, moved->id)->handle = handle;
-    }
+    if (slab_free(&pages->slab, &pages->memory, handle) != 0)
+        (void)set_block(pages, ((const struct page *)slab_at(&pages->slab, handle))->id, handle);
 }
 
 uint32_t page_new(struct pages *pages, uint8_t level, uint32_t size)
@@ -50,9 +61,8 @@ uint32_t page_new(struct pages *pages, uint8_t level, uint32_t size)
     } else {
         pages->unused = place_of(pages, id)->handle;
     }
-    uint32_t handle = slab_alloc(&pages->slab, &pages->memory, block_size(size));
-    *place_of(pages, id) = (struct page_place){ .handle = handle, .holders = 1 };
-    *page_at(pages, id) = (struct page){ .id = id, .size = (uint16_t)size, .level = level };
+    place_of(pages, id)->holders = 1;
+    *new_block(pages, id, size) = (struct page){ .id = id, .size = (uint16_t)size, .level = level };
     return id;
 }
 
@@ -68,8 +78,7 @@ struct page *page_change(struct pages *pages, uint32_t id, const struct page_par
     }
     const bool moves = slab_stride(block_size(size)) != slab_stride(block_size(page->size));
     if (moves) {
-        place_of(pages, id)->handle = slab_alloc(&pages->slab, &pages->memory, block_size(size));
-        changed = page_at(pages, id);
+        changed = new_block(pages, id, size);
         memcpy(changed, page, sizeof(*page) + part->from);
     }
     memmove(changed->content + part->from + part->size, page->content + part->to, rest);

@@ -78,6 +78,7 @@ struct page {
 
 /* Where a page is. Lists of ids go through the field that says nothing else at the time. */
 struct page_place {
+    struct page *page;
     uint32_t handle;  /* without a page: the next such id */
     uint32_t holders; /* in the list of dropped pages: the next one */
 };
@@ -85,8 +86,7 @@ struct page_place {
 /* The pointer is valid until any page is freed or resized. */
 static inline struct page *page_at(const struct pages *pages, uint32_t id)
 {
-    const struct page_place *place = (const struct page_place *)array_at(&pages->places, id - 1);
-    return (struct page *)slab_at(&pages->slab, place->handle);
+    return ((const struct page_place *)array_at(&pages->places, id - 1))->page;
 }
 /* A page with one holder; its content is not set. Returns its id. */
 uint32_t page_new(struct pages *pages, uint8_t level, uint32_t size);
