@@ -104,7 +104,7 @@ struct span {
     uint32_t from, to;
 };
 
-/* Where the element of this name is; at the end, and empty, if there is none, as for lists. */
+/* Where the element of this name is; at the end, and empty, if there is none. */
 static struct span packed_find(const struct collection *collection, const struct kv_argument *name,
                                struct element *element)
 {
@@ -112,7 +112,7 @@ static struct span packed_find(const struct collection *collection, const struct
     for (; span.to < collection->packed_size; span.from = span.to) {
         span.to += read_element(collection, collection->packed + span.from, element);
         const struct kv_argument *other = &element->name;
-        if (collection->type != KV_TYPE_LIST && other->size == name->size &&
+        if (other->size == name->size &&
             (name->size == 0 || memcmp(other->bytes, name->bytes, name->size) == 0))
             break;
     }
@@ -321,39 +321,17 @@ static bool packed_put(struct collection *collection, const struct span *span,
 
 /* -- Large ------------------------------------------------------------------------------------- */
 
-/* Where a member is in a sorted set and its index. */
-struct member {
-    uint32_t place, index_place;
-    const uint8_t *indexed; /* or NULL */
-    bool is_there;
-    uint64_t key; /* its score */
-};
-
 static const uint8_t *find_name(const struct tree *tree, const struct kv_argument *name,
-                                uint32_t *place)
+                                struct tree_spot *spot)
 {
-    const struct tree_point point = {
-        .key = tree_name_key(tree, name),
-        .name = name,
-    };
-    const uint8_t *found;
-    *place = tree_before(tree, &point, &found);
-    return found;
+    return tree_find(tree, &(struct tree_point){ tree_name_key(tree, name), name, false }, spot);
 }
 
-static struct member find_member(const struct collection *collection,
-                                 const struct kv_argument *name)
+static bool find_member(const struct collection *collection, const struct element *member,
+                        struct tree_spot *spot)
 {
-    struct member member = { .is_there = false };
-    const uint8_t *found = find_name(&collection->index, name, &member.index_place);
-    if (found == NULL)
-        return member;
-    member.indexed = found;
-    member.key = bytes_load(found + string_size(found) + 1, 8);
-    const struct tree_point point = { .key = member.key, .name = name };
-    member.place = tree_before(&collection->elements, &point, &found);
-    member.is_there = found != NULL;
-    return member;
+    const struct tree_point point = { key_of_score(member->score), &member->name, false };
+    return tree_find(&collection->elements, &point, spot) != NULL;
 }
 
 static bool has_stale(const struct collection *collection)
@@ -361,61 +339,57 @@ static bool has_stale(const struct collection *collection)
     return collection->index.root.count > collection->elements.root.count;
 }
 
-/* The index has the member with this score from now on. */
-static void put_in_index(struct collection *collection, const struct member *member,
-                         const struct strings *strings)
+static bool is_stale(const struct collection *collection, const struct element *element)
+{
+    struct tree_spot spot;
+    return has_stale(collection) && !find_member(collection, element, &spot);
+}
+
+/* The tree that finds names. */
+static const struct tree *by_name(const struct collection *collection)
+{
+    return collection->type == KV_TYPE_SORTED_SET ? &collection->index : &collection->elements;
+}
+
+static void remove_member(struct collection *collection, const struct element *member)
+{
+    struct tree_spot spot;
+    const bool is_there = find_member(collection, member, &spot);
+    assert(is_there);
+    tree_replace_at(&collection->elements, &spot, true, NULL);
+}
+
+/* Pages move with each change, and a borrowed name with them: it is read from the copy. */
+static void put_member(struct collection *collection, const struct lookup *lookup,
+                       const struct strings *strings)
 {
     struct tree *index = &collection->index;
-    struct tree_element indexed;
+    struct tree_element added, indexed;
+    struct element member;
+    struct tree_spot spot;
 
-    if (member->indexed != NULL && tree_set_value(index, member->indexed, &strings->list[1]))
-        return;
-    tree_write(index, strings->list, &indexed);
-    tree_replace(index, member->index_place, member->indexed != NULL, &indexed);
+    tree_write(&collection->elements, strings->list, &added);
+    if (lookup->found == NULL || !tree_set_value(index, lookup->found, &strings->list[1])) {
+        tree_write(index, strings->list, &indexed);
+        tree_replace_at(index, &lookup->spot, lookup->found != NULL, &indexed);
+    }
+    if (lookup->is_there) {
+        (void)read_element(collection, added.bytes, &member);
+        member.score = lookup->old.score;
+        remove_member(collection, &member);
+    }
+    (void)read_element(collection, added.bytes, &member);
+    (void)find_member(collection, &member, &spot);
+    tree_replace_at(&collection->elements, &spot, false, &added);
 }
 
-static bool put_member(struct collection *collection, const struct strings *strings)
+/* Of two elements with the same name. */
+static bool is_same(enum kv_type type, const struct element *a, const struct element *b)
 {
-    struct tree *elements = &collection->elements;
-    const struct kv_argument *name = &strings->list[0];
-    const struct tree_point point = { .key = bytes_load(strings->score, 8), .name = name };
-    struct member member = find_member(collection, name);
-    struct tree_element added;
-    const uint8_t *found;
-
-    if (member.is_there && member.key == point.key)
-        return false;
-    uint32_t place = tree_before(elements, &point, &found);
-    tree_write(elements, strings->list, &added);
-    put_in_index(collection, &member, strings); /* before pages move */
-    tree_replace(elements, place, 0, &added);
-    if (member.is_there)
-        tree_replace(elements, member.place + (member.place >= place), 1, NULL);
-    return !member.is_there;
-}
-
-static bool has_value(const struct tree *tree, const uint8_t *element,
-                      const struct kv_argument *value)
-{
-    struct kv_argument own;
-    if (tree->strings == 1)
-        return true;
-    string_read(tree->pages, element + string_size(element), &own);
-    return own.size == value->size &&
-           (own.size == 0 || memcmp(own.bytes, value->bytes, own.size) == 0);
-}
-
-/* What is already there changes no page. */
-static bool put_by_name(struct tree *tree, const struct strings *strings)
-{
-    struct tree_element added;
-    uint32_t place;
-    const uint8_t *old = find_name(tree, &strings->list[0], &place);
-    if (old != NULL && has_value(tree, old, &strings->list[1]))
-        return false;
-    tree_write(tree, strings->list, &added);
-    tree_replace(tree, place, old != NULL, &added);
-    return old == NULL;
+    if (type == KV_TYPE_SORTED_SET)
+        return a->score == b->score;
+    return strings_of(type) == 1 ||
+           (a->value.size == b->value.size && tree_compare_names(&a->value, &b->value) == 0);
 }
 
 static void put_at(struct collection *collection, uint32_t place, uint32_t removed,
@@ -426,17 +400,34 @@ static void put_at(struct collection *collection, uint32_t place, uint32_t remov
     tree_replace(&collection->elements, place, removed, &added);
 }
 
-static bool put(struct collection *collection, const struct element *element)
+/* What is already there changes no page. */
+static void put_large(struct collection *collection, const struct lookup *lookup,
+                      const struct element *element)
 {
+    struct tree_element added;
     struct strings strings;
+
+    if (lookup->is_there && is_same(collection->type, &lookup->old, element))
+        return;
+    to_strings(collection->type, element, &strings);
+    if (collection->type == KV_TYPE_SORTED_SET) {
+        put_member(collection, lookup, &strings);
+    } else {
+        tree_write(&collection->elements, strings.list, &added);
+        tree_replace_at(&collection->elements, &lookup->spot, lookup->is_there, &added);
+    }
+}
+
+static void put(struct collection *collection, const struct element *element)
+{
+    struct lookup lookup;
+
     if (collection->type == KV_TYPE_LIST) {
         put_at(collection, collection->elements.root.count, 0, &element->name);
-        return true;
+        return;
     }
-    to_strings(collection->type, element, &strings);
-    if (collection->type == KV_TYPE_SORTED_SET)
-        return put_member(collection, &strings);
-    return put_by_name(&collection->elements, &strings);
+    (void)collection_look_up(collection, &element->name, &lookup);
+    put_large(collection, &lookup, element);
 }
 
 static void make_large(struct collection *collection)
@@ -445,7 +436,7 @@ static void make_large(struct collection *collection)
     collection->is_large = true;
     for (uint32_t i = 0; i < collection->packed_size;) {
         i += read_element(collection, collection->packed + i, &element);
-        (void)put(collection, &element);
+        put(collection, &element);
     }
 }
 
@@ -467,33 +458,21 @@ static void make_packed(struct collection *collection)
     collection->is_large = false;
 }
 
-static void remove_at(struct tree *tree, uint32_t place)
-{
-    tree_replace(tree, place, 1, NULL);
-}
-
-static bool is_stale(const struct collection *collection, const struct element *element)
-{
-    const struct bound bound = { element->score, &element->name, false };
-    const struct tree_point point = point_of(collection, &bound);
-    const uint8_t *found;
-    if (!has_stale(collection))
-        return false;
-    (void)tree_before(&collection->elements, &point, &found);
-    return found == NULL;
-}
-
 static void index_anew(struct collection *collection)
 {
     struct tree *index = &collection->index;
     struct element element;
+    struct tree_element indexed;
     struct strings strings;
+    struct tree_spot spot;
 
     tree_replace(index, 0, index->root.count, NULL);
     for (uint32_t i = 0; i < collection->elements.root.count; i++) {
         collection_at(collection, i, &element);
         to_strings(collection->type, &element, &strings);
-        (void)put_by_name(index, &strings);
+        (void)find_name(index, &element.name, &spot);
+        tree_write(index, strings.list, &indexed);
+        tree_replace_at(index, &spot, false, &indexed);
     }
 }
 
@@ -510,7 +489,7 @@ static void sweep_index(struct collection *collection)
             collection->swept = 0;
         (void)read_element(collection, tree_at(index, collection->swept), &element);
         if (is_stale(collection, &element))
-            remove_at(index, collection->swept);
+            tree_replace(index, collection->swept, 1, NULL);
         else
             collection->swept++;
     }
@@ -529,59 +508,71 @@ static void finish(struct collection *collection)
 
 /* -- By name ----------------------------------------------------------------------------------- */
 
+bool collection_look_up(const struct collection *collection, const struct kv_argument *name,
+                        struct lookup *lookup)
+{
+    if (!collection->is_large) {
+        const struct span span = packed_find(collection, name, &lookup->old);
+        lookup->from = span.from;
+        lookup->to = span.to;
+        return lookup->is_there = span.to > span.from;
+    }
+    lookup->found = find_name(by_name(collection), name, &lookup->spot);
+    if (lookup->found != NULL)
+        (void)read_element(collection, lookup->found, &lookup->old);
+    return lookup->is_there = lookup->found != NULL && !is_stale(collection, &lookup->old);
+}
+
 bool collection_get(const struct collection *collection, const struct kv_argument *name,
                     struct element *element)
 {
-    if (!collection->is_large) {
-        struct span span = packed_find(collection, name, element);
-        return span.to > span.from;
+    struct lookup lookup;
+
+    if (collection_look_up(collection, name, &lookup))
+        *element = lookup.old;
+    return lookup.is_there;
+}
+
+void collection_put_there(struct collection *collection, const struct lookup *lookup,
+                          const struct element *element)
+{
+    if (collection->is_large) {
+        put_large(collection, lookup, element);
+    } else if (!packed_put(collection, &(struct span){ lookup->from, lookup->to }, element)) {
+        make_large(collection);
+        put(collection, element);
     }
-    bool is_sorted = collection->type == KV_TYPE_SORTED_SET;
-    uint32_t place;
-    const uint8_t *found =
-        find_name(is_sorted ? &collection->index : &collection->elements, name, &place);
-    if (found == NULL)
-        return false;
-    (void)read_element(collection, found, element);
-    return !is_sorted || !is_stale(collection, element);
+    finish(collection);
 }
 
 bool collection_put(struct collection *collection, const struct element *element)
 {
-    if (!collection->is_large) {
-        struct element old;
-        struct span span = packed_find(collection, &element->name, &old);
-        if (packed_put(collection, &span, element))
-            return span.from == span.to;
-        make_large(collection);
+    struct lookup lookup;
+
+    if (collection->type == KV_TYPE_LIST) {
+        collection_insert(collection, collection_count(collection), &element->name);
+        return true;
     }
-    bool is_new = put(collection, element);
-    finish(collection);
-    return is_new;
+    (void)collection_look_up(collection, &element->name, &lookup);
+    collection_put_there(collection, &lookup, element);
+    return !lookup.is_there;
 }
 
 bool collection_remove(struct collection *collection, const struct kv_argument *name)
 {
-    struct element old;
+    struct lookup lookup;
+
+    const bool is_there = collection_look_up(collection, name, &lookup);
     if (!collection->is_large) {
-        struct span span = packed_find(collection, name, &old);
-        packed_replace(collection, &span, &nothing);
-        return span.to > span.from;
+        packed_replace(collection, &(struct span){ lookup.from, lookup.to }, &nothing);
+        return is_there;
     }
-    bool is_there;
-    if (collection->type == KV_TYPE_SORTED_SET) {
-        struct member member = find_member(collection, name);
-        is_there = member.is_there;
-        if (is_there)
-            remove_at(&collection->elements, member.place);
-        if (member.indexed != NULL)
-            remove_at(&collection->index, member.index_place);
-    } else {
-        uint32_t place;
-        is_there = find_name(&collection->elements, name, &place) != NULL;
-        if (is_there)
-            remove_at(&collection->elements, place);
-    }
+    const bool is_sorted = collection->type == KV_TYPE_SORTED_SET;
+    if (is_sorted && is_there)
+        remove_member(collection, &lookup.old);
+    if (lookup.found != NULL)
+        tree_replace_at(is_sorted ? &collection->index : &collection->elements, &lookup.spot, true,
+                        NULL);
     finish(collection);
     return is_there;
 }
@@ -601,10 +592,10 @@ static void cut_from_index(struct collection *collection, uint32_t from, uint32_
 {
     for (uint32_t i = 0; i < count; i++) {
         struct element element;
-        uint32_t place;
+        struct tree_spot spot;
         collection_at(collection, from + i, &element);
-        if (find_name(&collection->index, &element.name, &place) != NULL)
-            remove_at(&collection->index, place);
+        if (find_name(&collection->index, &element.name, &spot) != NULL)
+            tree_replace_at(&collection->index, &spot, true, NULL);
     }
 }
 
@@ -650,11 +641,14 @@ void collection_set(struct collection *collection, uint32_t place,
 uint32_t collection_before(const struct collection *collection, const struct bound *bound)
 {
     const struct tree_point point = point_of(collection, bound);
-    const uint8_t *found;
+    const struct tree *tree = &collection->elements;
+    struct tree_spot spot;
+
     if (collection->is_large)
-        return tree_before(&collection->elements, &point, &found);
-    return tree_before_in(&collection->elements, collection->packed, collection->packed_size,
-                          &point, &found);
+        (void)tree_find(tree, &point, &spot);
+    else
+        (void)tree_find_in(tree, collection->packed, collection->packed_size, &point, &spot);
+    return collection->is_large ? tree_place(tree, &spot) : spot.passed;
 }
 
 /* -- Walking ----------------------------------------------------------------------------------- */
@@ -703,10 +697,9 @@ bool collection_next(struct walk *walk, struct element *element)
 uint32_t collection_scan(const struct collection *collection, uint32_t cursor, uint32_t count,
                          collection_visit *visit, void *context)
 {
-    const struct tree *tree =
-        collection->type == KV_TYPE_SORTED_SET ? &collection->index : &collection->elements;
+    const struct tree *tree = by_name(collection);
     const struct tree_point point = { .key = (uint64_t)cursor << 32 };
-    const uint8_t *found;
+    struct tree_spot spot;
     struct element element;
     struct walk walk;
 
@@ -716,7 +709,8 @@ uint32_t collection_scan(const struct collection *collection, uint32_t cursor, u
             visit(context, &element);
         return 0;
     }
-    walk_tree(&walk, collection, tree, tree_before(tree, &point, &found));
+    (void)tree_find(tree, &point, &spot);
+    walk_tree(&walk, collection, tree, tree_place(tree, &spot));
     for (uint32_t visited = 0; collection_next(&walk, &element); visited++) {
         uint64_t hash = hash_bytes(&tree->pages->hash, element.name.bytes, element.name.size);
         if (visited >= count && hash >> 32 != cursor)

@@ -118,6 +118,19 @@ bool collection_get(const struct collection *collection, const struct kv_argumen
 /* Adds the element, or replaces the one of that name. Returns whether it is new. A list gets it at
  * its end, whatever its name. */
 bool collection_put(struct collection *collection, const struct element *element);
+/* Both with one search, for who decides by the old element. In between, the collection may get
+ * other holders, but no page may change. */
+struct lookup {
+    bool is_there;
+    struct element old;    /* if it is there */
+    uint32_t from, to;     /* if packed: its bytes */
+    struct tree_spot spot; /* else: of its name; in a sorted set's index */
+    const uint8_t *found;  /* what is there; or NULL */
+};
+bool collection_look_up(const struct collection *collection, const struct kv_argument *name,
+                        struct lookup *lookup);
+void collection_put_there(struct collection *collection, const struct lookup *lookup,
+                          const struct element *element);
 /* Returns whether it was there. */
 bool collection_remove(struct collection *collection, const struct kv_argument *name);
 

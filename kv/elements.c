@@ -41,11 +41,23 @@ void job_begin_change(struct kv *kv, struct opened *opened)
     opened->has_changed = true;
 }
 
-bool job_put(struct kv *kv, struct opened *opened, const struct element *element)
+static void begin_put(struct kv *kv, struct opened *opened, const struct element *element)
 {
     kv_note_size(kv->store, element_size(opened->elements.type, element));
     job_begin_change(kv, opened);
+}
+
+bool job_put(struct kv *kv, struct opened *opened, const struct element *element)
+{
+    begin_put(kv, opened, element);
     return collection_put(&opened->elements, element);
+}
+
+void job_put_there(struct kv *kv, struct opened *opened, const struct lookup *lookup,
+                   const struct element *element)
+{
+    begin_put(kv, opened, element);
+    collection_put_there(&opened->elements, lookup, element);
 }
 
 static struct kv_item item_of(struct kv *kv, const struct place *place,
@@ -165,7 +177,8 @@ void job_put_elements(struct kv *kv, const struct job *job)
 {
     const bool has_values = job_value_type(job->call) == KV_TYPE_HASH;
     const bool is_new_only = !has_values || job_has(job, KV_IF_ABSENT);
-    struct element element = { 0 }, old;
+    struct element element = { 0 };
+    struct lookup lookup;
     struct opened opened;
     int64_t added = 0;
     size_t at;
@@ -176,9 +189,10 @@ void job_put_elements(struct kv *kv, const struct job *job)
     skip_key(job->call, &at);
     while (kv_call_next(job->call, &at, &element.name) &&
            (!has_values || kv_call_next(job->call, &at, &element.value))) {
-        if (is_new_only && collection_get(&opened.elements, &element.name, &old))
-            continue;
-        added += job_put(kv, &opened, &element);
+        const bool is_new = !collection_look_up(&opened.elements, &element.name, &lookup);
+        if (is_new || !is_new_only)
+            job_put_there(kv, &opened, &lookup, &element);
+        added += is_new;
     }
     job_end_change(kv, &opened);
     if (job_has(job, KV_AS_WORD))

@@ -336,6 +336,8 @@ void job_begin_change(struct kv *kv, struct opened *opened);
 /* Adds an element, or replaces the one of that name; also begins the change. Returns whether the
  * element is new. */
 bool job_put(struct kv *kv, struct opened *opened, const struct element *element);
+void job_put_there(struct kv *kv, struct opened *opened, const struct lookup *lookup,
+                   const struct element *element);
 void job_end_change(struct kv *kv, struct opened *opened);
 /* With what one call adds, a collection still has a count of 32 bits. */
 #define JOB_ELEMENTS_MAX (UINT32_MAX - KV_CALL_ARGUMENTS_MAX)

@@ -53,7 +53,9 @@ static bool is_wanted(const struct job *job, const struct element *old, double s
 void job_put_members(struct kv *kv, const struct job *job)
 {
     const bool adds = job_has(job, KV_ADD_SCORE);
-    struct element member = { 0 }, old;
+    struct element member = { 0 };
+    struct lookup lookup;
+    const struct element *old = &lookup.old;
     struct kv_argument score;
     int64_t added = 0, changed = 0;
     struct opened set;
@@ -66,20 +68,21 @@ void job_put_members(struct kv *kv, const struct job *job)
         return;
     (void)kv_call_next(job->call, &at, &score); /* the key */
     while (kv_call_next(job->call, &at, &score) && kv_call_next(job->call, &at, &member.name)) {
-        const bool exists = collection_get(&set.elements, &member.name, &old);
-        member.score = job_read_score(&score) + (adds && exists ? old.score : 0);
+        const bool exists = collection_look_up(&set.elements, &member.name, &lookup);
+        member.score = job_read_score(&score) + (adds && exists ? old->score : 0);
         if (member.score != member.score && !job_has(job, KV_IF_ABSENT)) {
             job_tell_error(job, KV_NOT_A_SCORE);
             return;
         }
-        const bool changes = is_wanted(job, exists ? &old : NULL, member.score);
+        const bool changes = is_wanted(job, exists ? old : NULL, member.score);
         if (adds && changes)
             job_tell_score(job, member.score, KV_FORM_DOUBLE);
         else if (adds)
             job_tell(job, KV_ANSWER_NULL);
-        if (!changes || (exists && old.score == member.score))
+        if (!changes || (exists && old->score == member.score))
             continue;
-        added += job_put(kv, &set, &member);
+        job_put_there(kv, &set, &lookup, &member);
+        added += !exists;
         changed++;
     }
     job_end_change(kv, &set);

@@ -22,7 +22,8 @@ uint32_t tree_read(const struct tree *tree, const uint8_t *bytes, struct kv_argu
 void tree_write(const struct tree *tree, const struct kv_argument *strings,
                 struct tree_element *element)
 {
-    *element = (struct tree_element){ .size = 0 };
+    element->size = 0;
+    element->has_strings = false;
     for (uint32_t i = 0; i < tree->strings; i++) {
         element->size += string_write(tree->pages, &strings[i], element->bytes + element->size);
         element->has_strings |= strings[i].size > string_here_max(tree->pages);
@@ -34,8 +35,9 @@ uint64_t tree_name_key(const struct tree *tree, const struct kv_argument *name)
     uint8_t first[8] = { 0 };
     if (tree->order == BY_NAME)
         return hash_bytes(&tree->pages->hash, name->bytes, name->size);
-    memcpy(first, name->bytes, name->size < 8 ? name->size : 8);
-    return __builtin_bswap64(bytes_load(first, 8));
+    if (name->size < 8)
+        memcpy(first, name->bytes, name->size);
+    return __builtin_bswap64(bytes_load(name->size < 8 ? first : name->bytes, 8));
 }
 
 static uint64_t key_of(const struct tree *tree, const uint8_t *bytes)
@@ -104,6 +106,11 @@ static uint64_t inverse(uint64_t odd)
 static struct branch *branch_at(const struct page *page, uint32_t i)
 {
     return (struct branch *)(uintptr_t)(page->content + (size_t)i * BRANCH_SIZE);
+}
+
+static uint32_t last_branch(const struct page *page)
+{
+    return page->size / BRANCH_SIZE - 1;
 }
 
 static uint64_t first_key(const struct tree *tree, const struct page *page)
@@ -301,29 +308,50 @@ static enum side side_of(const struct branch *self, uint32_t from, uint32_t remo
     return from == 0 ? AT_LEFT : from + removed == self->count ? AT_RIGHT : INSIDE;
 }
 
+/* The part of a leaf that a change replaces, from `offset` on, and the sums of what goes and comes.
+ * Drops the strings of what goes. */
+static struct page_part take_part(const struct change *change, struct page *leaf, uint32_t offset,
+                                  uint32_t removed, struct branch *gone, struct branch *come)
+{
+    const struct tree *tree = change->tree;
+    struct page_part part = { offset, offset, "", 0 };
+    struct branch next;
+
+    for (*gone = *come = no_elements(tree); gone->count < removed;
+         *gone = sum_of(tree, gone, &next))
+        part.to += sum_of_element(tree, leaf->content + part.to, &next);
+    if (leaf->has_strings)
+        strings_drop(tree->pages, leaf->content + part.from, part.to - part.from);
+    if (change->added != NULL) {
+        part.bytes = change->added->bytes;
+        part.size = change->added->size;
+        leaf->has_strings |= change->added->has_strings;
+        for (uint32_t i = 0; i < part.size; *come = sum_of(tree, come, &next))
+            i += sum_of_element(tree, change->added->bytes + i, &next);
+    }
+    return part;
+}
+
+/* The size of the first `count` elements at `bytes`. */
+static uint32_t size_of_first(const struct tree *tree, const uint8_t *bytes, uint32_t count)
+{
+    uint32_t size = 0;
+    for (; count > 0; count--)
+        size += tree_size(tree, bytes + size);
+    return size;
+}
+
 /* Replaces elements in the leaf `self`. `rest` becomes the second half if the leaf overflows. */
 static void replace_in_leaf(const struct change *change, struct branch *self, uint32_t from,
                             uint32_t removed, struct branch *rest)
 {
     const struct tree *tree = change->tree;
     const enum side side = side_of(self, from, removed);
-    struct page *page = page_at(tree->pages, self->page);
-    struct branch gone = no_elements(tree), come = gone, next;
-    struct page_part part = { .bytes = "" };
+    struct page *leaf = page_at(tree->pages, self->page);
+    struct branch gone, come;
 
-    for (uint32_t i = 0; i < from; i++)
-        part.from += tree_size(tree, page->content + part.from);
-    for (part.to = part.from; gone.count < removed; gone = sum_of(tree, &gone, &next))
-        part.to += sum_of_element(tree, page->content + part.to, &next);
-    if (page->has_strings)
-        strings_drop(tree->pages, page->content + part.from, part.to - part.from);
-    if (change->added != NULL) {
-        part.bytes = change->added->bytes;
-        part.size = change->added->size;
-        page->has_strings |= change->added->has_strings;
-        for (uint32_t i = 0; i < part.size; come = sum_of(tree, &come, &next))
-            i += sum_of_element(tree, change->added->bytes + i, &next);
-    }
+    const struct page_part part =
+        take_part(change, leaf, size_of_first(tree, leaf->content, from), removed, &gone, &come);
     rest->page = rewrite(change, self->page, &part);
     if (rest->page != 0 && (change->is_first || change->is_last)) {
         /* One of the pages has what was added, and nothing else. */
@@ -387,6 +415,7 @@ static void replace(const struct change *change, struct branch *self, uint32_t f
 static void add_level(struct tree *tree, const struct branch *halves)
 {
     uint8_t level = page_at(tree->pages, halves[0].page)->level;
+    assert(level + 1 < TREE_LEVELS_MAX);
     uint32_t id = page_new(tree->pages, level + 1, 2 * BRANCH_SIZE);
     memcpy(page_at(tree->pages, id)->content, halves, 2 * BRANCH_SIZE);
     tree->root = sum_of_page(tree, id);
@@ -432,13 +461,94 @@ static void change_tree(struct tree *tree, uint32_t from, uint32_t removed,
         remove_levels(tree);
 }
 
+/* Most changes leave the shape of the tree as it is: they replace an element in a leaf, and correct
+ * the sums on the way to it. Returns false, and changes no element, if the leaf would overflow or
+ * become small. `side`: where the spot is in the leaf; BY_PLACE, in the whole tree. */
+static bool change_leaf(struct tree *tree, const struct tree_spot *spot, enum side side,
+                        bool removes, const struct added *added)
+{
+    struct pages *pages = tree->pages;
+    uint32_t ids[TREE_LEVELS_MAX];
+    struct branch gone, come;
+
+    if (tree->root.page == 0)
+        return false;
+    struct page *page = page_own(pages, &tree->root.page);
+    const uint32_t top = page->level;
+    for (ids[top] = page->id; page->level > 0; ids[page->level] = page->id) {
+        struct branch *branch = branch_at(page, spot->steps[page->level]);
+        uint32_t id = branch->page;
+        page = page_own(pages, &id);
+        branch->page = id;
+    }
+    const uint32_t small = size_max(tree, 0) / 4;
+    const uint32_t size = page->size + (added != NULL ? added->size : 0) -
+                          (removes ? tree_size(tree, page->content + spot->offset) : 0);
+    if (size == 0 || size > size_max(tree, 0) || (size < small && page->size >= small))
+        return false;
+
+    const struct change change = { .tree = tree, .added = added };
+    const struct page_part part = take_part(&change, page, spot->offset, removes, &gone, &come);
+    (void)page_change(pages, ids[0], &part);
+    for (uint32_t level = 1; level <= top; level++) {
+        const uint32_t step = spot->steps[level];
+        exchange(tree, branch_at(page_at(pages, ids[level]), step), side, &gone, &come);
+        side = side == AT_LEFT && step > 0 ? INSIDE : side;
+    }
+    exchange(tree, &tree->root, side, &gone, &come);
+    return true;
+}
+
+/* The spot of the first or the last element, or that behind the last one. */
+static struct tree_spot end_of(const struct tree *tree, enum side side, bool is_behind)
+{
+    const struct page *page = page_at(tree->pages, tree->root.page);
+    struct tree_spot spot = { .offset = 0 };
+    uint32_t count = tree->root.count;
+
+    if (side == AT_LEFT)
+        return spot;
+    for (; page->level > 0; page = page_at(tree->pages, branch_at(page, last_branch(page))->page)) {
+        spot.steps[page->level] = (uint8_t)last_branch(page);
+        count = branch_at(page, last_branch(page))->count;
+    }
+    spot.offset = is_behind ? page->size : size_of_first(tree, page->content, count - 1);
+    return spot;
+}
+
+static const struct added *as_added(const struct tree_element *element, struct added *added)
+{
+    if (element == NULL)
+        return NULL;
+    *added = (struct added){ element->bytes, element->size, element->has_strings };
+    return added;
+}
+
 void tree_replace(struct tree *tree, uint32_t from, uint32_t removed,
                   const struct tree_element *element)
 {
-    struct added added;
-    if (element != NULL)
-        added = (struct added){ element->bytes, element->size, element->has_strings };
-    change_tree(tree, from, removed, element != NULL ? &added : NULL);
+    const enum side side = side_of(&tree->root, from, removed);
+    struct added room;
+    const struct added *added = as_added(element, &room);
+
+    if (side != INSIDE && removed <= 1 && tree->root.page != 0) {
+        const struct tree_spot spot = end_of(tree, side, removed == 0);
+        const bool is_first = spot.offset == 0 && tree->order != BY_PLACE;
+        if (change_leaf(tree, &spot, is_first ? AT_LEFT : side, removed == 1, added))
+            return;
+    }
+    change_tree(tree, from, removed, added);
+}
+
+void tree_replace_at(struct tree *tree, const struct tree_spot *spot, bool removes,
+                     const struct tree_element *element)
+{
+    struct added room;
+    const struct added *added = as_added(element, &room);
+
+    assert(tree->order != BY_PLACE);
+    if (!change_leaf(tree, spot, spot->offset == 0 ? AT_LEFT : INSIDE, removes, added))
+        change_tree(tree, tree_place(tree, spot), removes, added);
 }
 
 bool tree_set_value(struct tree *tree, const uint8_t *found, const struct kv_argument *value)
@@ -501,18 +611,28 @@ bool tree_append(struct tree *tree, struct tree_tail *tail, const struct kv_argu
 
 /* -- Finding ----------------------------------------------------------------------------------- */
 
+/* Counts from the nearer end of each page: queues and streams are read at both. */
 struct tree_leaf tree_leaf(const struct tree *tree, uint32_t place)
 {
     assert(place < tree->root.count);
-    const struct page *page = page_at(tree->pages, tree->root.page);
+    const struct branch *branch = &tree->root;
+    const struct page *page = page_at(tree->pages, branch->page);
     struct tree_leaf leaf = { .first = 0 };
-    while (page->level > 0) {
-        uint32_t i = 0;
-        for (; place - leaf.first >= branch_at(page, i)->count; i++) {
-            leaf.first += branch_at(page, i)->count;
-            leaf.before += branch_at(page, i)->bytes;
+    for (; page->level > 0; page = page_at(tree->pages, branch->page)) {
+        if (place - leaf.first < branch->count / 2) {
+            for (branch = branch_at(page, 0); place - leaf.first >= branch->count; branch++) {
+                leaf.first += branch->count;
+                leaf.before += branch->bytes;
+            }
+            continue;
         }
-        page = page_at(tree->pages, branch_at(page, i)->page);
+        leaf.first += branch->count;
+        leaf.before += branch->bytes;
+        for (branch = branch_at(page, last_branch(page) + 1); leaf.first > place;) {
+            branch--;
+            leaf.first -= branch->count;
+            leaf.before -= branch->bytes;
+        }
     }
     leaf.bytes = page->content;
     leaf.size = page->size;
@@ -521,10 +641,8 @@ struct tree_leaf tree_leaf(const struct tree *tree, uint32_t place)
 
 const uint8_t *tree_at(const struct tree *tree, uint32_t place)
 {
-    struct tree_leaf leaf = tree_leaf(tree, place);
-    for (; leaf.first < place; leaf.first++)
-        leaf.bytes += tree_size(tree, leaf.bytes);
-    return leaf.bytes;
+    const struct tree_leaf leaf = tree_leaf(tree, place);
+    return leaf.bytes + size_of_first(tree, leaf.bytes, place - leaf.first);
 }
 
 uint32_t tree_offsets(const struct tree *tree, const uint8_t *bytes, uint32_t size,
@@ -539,7 +657,7 @@ uint32_t tree_offsets(const struct tree *tree, const uint8_t *bytes, uint32_t si
 /* The order of an element and a point: 0 if the point is just before this element. */
 static int compare(const struct tree *tree, const uint8_t *element, const struct tree_point *point)
 {
-    uint64_t key = key_of(tree, element);
+    const uint64_t key = key_of(tree, element);
     if (key != point->key)
         return key < point->key ? -1 : 1;
     int order = 0;
@@ -553,53 +671,83 @@ static int compare(const struct tree *tree, const uint8_t *element, const struct
     return point->is_after ? -1 : point->name == NULL;
 }
 
-/* The same for the first element below a branch, which is only read if its key does not decide. */
-static int compare_branch(const struct tree *tree, const struct branch *branch,
-                          const struct tree_point *point)
+/* Whether a point is in or behind a branch. Its first element is only read if the key does not
+ * decide. */
+static bool has_reached(const struct tree *tree, const struct branch *branch,
+                        const struct tree_point *point)
 {
     if (branch->key != point->key)
-        return branch->key < point->key ? -1 : 1;
+        return branch->key < point->key;
     const struct page *page = page_at(tree->pages, branch->page);
     while (page->level > 0)
         page = page_at(tree->pages, branch_at(page, 0)->page);
-    return compare(tree, page->content, point);
+    return compare(tree, page->content, point) <= 0;
 }
 
-/* Whether the point is just before this element, as far as that shows without a hash. */
-static bool is_at(const uint8_t *element, const struct tree_point *point)
+static const uint8_t *set_spot(struct tree_spot *spot, uint32_t passed, uint32_t offset,
+                               const uint8_t *found)
+{
+    spot->passed = passed;
+    spot->offset = offset;
+    return found;
+}
+
+/* Comparing scores costs less than stepping over an element, so there is no gain in halving. */
+static const uint8_t *find_score(const struct tree *tree, const uint8_t *bytes, uint32_t size,
+                                 const struct tree_point *point, struct tree_spot *spot)
+{
+    uint32_t passed = 0, at = 0;
+
+    for (; at < size; passed++) {
+        const uint32_t score = at + string_size(bytes + at) + 1;
+        const int order =
+            bytes_load(bytes + score, 8) < point->key ? -1 : compare(tree, bytes + at, point);
+        if (order >= 0)
+            return set_spot(spot, passed, at, order == 0 ? bytes + at : NULL);
+        at = score + 8;
+    }
+    return set_spot(spot, passed, at, NULL);
+}
+
+/* Names mostly differ at their ends. */
+static uint64_t end_of_name(const uint8_t *bytes, uint32_t size)
+{
+    return size >= 8 ? bytes_load(bytes + size - 8, 8) : bytes[size - 1];
+}
+
+/* A name that is there is found without the hashes of others. */
+const uint8_t *tree_find_in(const struct tree *tree, const uint8_t *bytes, uint32_t size,
+                            const struct tree_point *point, struct tree_spot *spot)
 {
     const struct kv_argument *name = point->name;
-    return *element == name->size && element[name->size] == name->bytes[name->size - 1] &&
-           memcmp(element + 1, name->bytes, name->size) == 0;
-}
-
-uint32_t tree_before_in(const struct tree *tree, const uint8_t *bytes, uint32_t size,
-                        const struct tree_point *point, const uint8_t **found)
-{
-    const bool may_be_here = tree->order == BY_NAME && !point->is_after && point->name != NULL &&
-                             point->name->size > 0 && point->name->size <= STRING_SHORT_MAX;
-    uint16_t offsets[PAGE_SIZE_MAX];
+    const bool may_be_here =
+        !point->is_after && name != NULL && name->size > 0 && name->size <= STRING_SHORT_MAX;
+    const uint32_t mark = may_be_here ? name->size : UINT32_MAX;
+    const uint64_t end = may_be_here ? end_of_name(name->bytes, mark) : 0;
+    uint16_t offsets[PAGE_SIZE_MAX + 1];
+    const uint8_t *found = NULL;
     uint32_t low = 0, high = 0;
 
-    *found = NULL;
+    if (tree->order == BY_SCORE)
+        return find_score(tree, bytes, size, point, spot);
     for (uint32_t i = 0; i < size; i += tree_size(tree, bytes + i)) {
-        if (may_be_here && is_at(bytes + i, point)) {
-            *found = bytes + i;
-            return high;
-        }
+        if (bytes[i] == mark && end_of_name(bytes + i + 1, mark) == end &&
+            memcmp(bytes + i + 1, name->bytes, mark) == 0)
+            return set_spot(spot, high, i, bytes + i);
         offsets[high++] = (uint16_t)i;
     }
+    offsets[high] = (uint16_t)size;
     while (low < high) {
         uint32_t middle = (low + high) / 2;
         int order = compare(tree, bytes + offsets[middle], point);
         if (order == 0)
-            *found = bytes + offsets[middle];
+            found = bytes + offsets[middle];
         if (order < 0)
             low = middle + 1;
         else
             high = middle;
     }
-    return low;
+    return set_spot(spot, low, offsets[low], found);
 }
 
 /* Loads all of a page into the processor's caches at once, instead of line after line. */
@@ -611,18 +759,43 @@ static const struct page *fetch(const struct pages *pages, uint32_t id)
     return page;
 }
 
-uint32_t tree_before(const struct tree *tree, const struct tree_point *point, const uint8_t **found)
+/* The last branch of a page that a point has reached; or the first. */
+static uint32_t find_branch(const struct tree *tree, const struct page *page,
+                            const struct tree_point *point)
 {
-    *found = NULL;
+    uint32_t i = 0;
+
+    for (uint32_t left = last_branch(page) + 1; left > 1; left -= left / 2)
+        i += has_reached(tree, branch_at(page, i + left / 2), point) * (left / 2);
+    return i;
+}
+
+const uint8_t *tree_find(const struct tree *tree, const struct tree_point *point,
+                         struct tree_spot *spot)
+{
     if (tree->root.page == 0)
-        return 0;
+        return set_spot(spot, 0, 0, NULL);
     const struct page *page = page_at(tree->pages, tree->root.page);
-    uint32_t before = 0;
     while (page->level > 0) {
-        uint32_t i = 0, last = page->size / BRANCH_SIZE - 1;
-        for (; i < last && compare_branch(tree, branch_at(page, i + 1), point) <= 0; i++)
-            before += branch_at(page, i)->count;
-        page = fetch(tree->pages, branch_at(page, i)->page);
+        const uint32_t step = find_branch(tree, page, point);
+        spot->steps[page->level] = (uint8_t)step;
+        page = fetch(tree->pages, branch_at(page, step)->page);
     }
-    return before + tree_before_in(tree, page->content, page->size, point, found);
+    return tree_find_in(tree, page->content, page->size, point, spot);
+}
+
+uint32_t tree_place(const struct tree *tree, const struct tree_spot *spot)
+{
+    uint32_t place = spot->passed;
+
+    if (tree->root.page == 0)
+        return place;
+    const struct page *page = page_at(tree->pages, tree->root.page);
+    while (page->level > 0) {
+        const uint32_t step = spot->steps[page->level];
+        for (uint32_t i = 0; i < step; i++)
+            place += branch_at(page, i)->count;
+        page = page_at(tree->pages, branch_at(page, step)->page);
+    }
+    return place;
 }

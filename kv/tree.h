@@ -1,7 +1,7 @@
 /* The tree under a large collection (kv/collection.h): a B+ tree of pages (kv/pages.h) that counts.
  *
- * Elements have places, from 0 on, and are put and removed by place. Trees with an order find the
- * place of a name. An element is one or two strings: its name, and a value.
+ * Elements have places, from 0 on. Trees with an order also find the spot of a name. An element is one
+ * or two strings: its name, and a value.
  *
  *     BY_PLACE   as the caller puts them
  *     BY_NAME    by the hash of the name, then by its bytes
@@ -35,6 +35,15 @@ struct tree {
     struct branch root; /* held by whoever has the tree */
 };
 
+/* Each level takes several times as many changes as the one below: this many are never reached. */
+#define TREE_LEVELS_MAX 32
+
+/* The way to a place: good until the tree changes, whoever holds it meanwhile. */
+struct tree_spot {
+    uint8_t steps[TREE_LEVELS_MAX]; /* by the level of a page: which of its branches */
+    uint32_t passed, offset;        /* in the leaf: the elements before it, and their size */
+};
+
 /* An empty tree. */
 void tree_init(struct tree *tree, struct pages *pages, enum tree_order order, uint32_t strings);
 
@@ -51,8 +60,11 @@ void tree_write(const struct tree *tree, const struct kv_argument *strings,
 /* Replaces `removed` elements from place `from` on by `element`, or by nothing if it is NULL. */
 void tree_replace(struct tree *tree, uint32_t from, uint32_t removed,
                   const struct tree_element *element);
+/* The same for one element or none at a spot, which saves a second search. Not BY_PLACE. */
+void tree_replace_at(struct tree *tree, const struct tree_spot *spot, bool removes,
+                     const struct tree_element *element);
 
-/* Gives the element at `found`, which tree_before() has set, a value as long as it has now. Returns
+/* Gives the element at `found`, which tree_find() has returned, a value as long as it has now. Returns
  * false, and does nothing, if others may hold its page. For trees without order by value and without
  * digest: no sum changes. */
 bool tree_set_value(struct tree *tree, const uint8_t *found, const struct kv_argument *value);
@@ -88,14 +100,15 @@ struct tree_point {
 uint64_t tree_name_key(const struct tree *tree, const struct kv_argument *name);
 /* The order of elements with the same key, like memcmp(). */
 int tree_compare_names(const struct kv_argument *a, const struct kv_argument *b);
-/* The number of elements before the point. If the next one has the point's key and name, `found` is
- * where it is, otherwise NULL. */
-uint32_t tree_before(const struct tree *tree, const struct tree_point *point,
-                     const uint8_t **found);
-
+/* Finds the spot of a point. Returns where the next element is if it has the point's key and name,
+ * otherwise NULL. */
+const uint8_t *tree_find(const struct tree *tree, const struct tree_point *point,
+                         struct tree_spot *spot);
 /* The same for elements that stand one after the other at `bytes`, in the tree's order. */
-uint32_t tree_before_in(const struct tree *tree, const uint8_t *bytes, uint32_t size,
-                        const struct tree_point *point, const uint8_t **found);
+const uint8_t *tree_find_in(const struct tree *tree, const uint8_t *bytes, uint32_t size,
+                            const struct tree_point *point, struct tree_spot *spot);
+/* The number of elements before a spot. */
+uint32_t tree_place(const struct tree *tree, const struct tree_spot *spot);
 
 /* The leaf with the element at `place`, which must exist. */
 struct tree_leaf {
