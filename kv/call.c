@@ -567,7 +567,7 @@ static bool options_fit(const struct opcode *opcode, uint32_t options)
 {
     if ((options & ~(uint32_t)opcode->options) != 0)
         return false;
-    for (size_t i = 0; i < sizeof rivals / sizeof rivals[0]; i++) {
+    for (size_t i = 0; options != 0 && i < sizeof rivals / sizeof rivals[0]; i++) {
         uint32_t chosen = options & rivals[i];
         if ((chosen & (chosen - 1)) != 0)
             return false;
@@ -657,20 +657,6 @@ bool kv_call_copies(const struct kv_call *call)
 }
 
 /* -- Bytes ------------------------------------------------------------------------------------- */
-
-bool kv_call_next_encoded(const struct kv_call *call, size_t *offset, struct kv_argument *argument)
-{
-    size_t left = call->arguments_size - *offset;
-    if (left < 4)
-        return false;
-    const uint8_t *bytes = call->arguments + *offset;
-    uint32_t size = (uint32_t)bytes_load(bytes, 4);
-    if (size > left - 4)
-        return false;
-    *argument = (struct kv_argument){ bytes + 4, size };
-    *offset += kv_argument_size(size);
-    return true;
-}
 
 size_t kv_argument_encode(const struct kv_argument *argument, uint8_t *bytes)
 {
@@ -815,7 +801,7 @@ static bool types_fit(const struct kv *kv, const struct opcode *opcode, struct j
             job_tell_error(job, KV_WRONG_TYPE);
             return false;
         }
-        if (!may_be_any && (opcode->traits & MAKES_KEYS) != 0 && job_is_full(kv, &found->item)) {
+        if (!may_be_any && (opcode->traits & MAKES_KEYS) != 0 && job_is_full(&found->item)) {
             job_tell_error(job, KV_FULL);
             return false;
         }

@@ -39,6 +39,7 @@
 #include <stdint.h>
 #include <string.h>
 
+#include "kv/bytes.h"
 #include "kv/kv.h"
 
 #define KV_CALL_HEADER_SIZE 32
@@ -555,15 +556,21 @@ static inline size_t kv_argument_size(size_t size)
     return 4 + size;
 }
 /* Gets the next argument, or returns false at the end. Start with `*offset` 0. */
-bool kv_call_next_encoded(const struct kv_call *call, size_t *offset, struct kv_argument *argument);
 static inline bool kv_call_next(const struct kv_call *call, size_t *offset,
                                 struct kv_argument *argument)
 {
-    if (call->arguments != NULL)
-        return kv_call_next_encoded(call, offset, argument);
-    if (*offset >= call->arguments_size)
+    const size_t left = call->arguments_size - *offset;
+
+    if (left < 4)
         return false;
-    *argument = call->pair[*offset > 0];
+    if (call->arguments == NULL) {
+        *argument = call->pair[*offset > 0];
+    } else {
+        const uint32_t size = (uint32_t)bytes_load(call->arguments + *offset, 4);
+        if (size > left - 4)
+            return false;
+        *argument = (struct kv_argument){ call->arguments + *offset + 4, size };
+    }
     *offset += kv_argument_size(argument->size);
     return true;
 }

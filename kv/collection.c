@@ -138,12 +138,21 @@ struct root {
 };
 _Static_assert(sizeof(struct root) <= COLLECTION_ROOT_MAX, "the header says how long a root is");
 
-static struct root root_of(const struct collection_value *value)
+/* Only a sorted set has more than the root of its elements. */
+static inline struct root root_of(const struct collection_value *value)
 {
     struct root root = { .swept = 0 };
-    if (value->is_large && value->size > 0)
-        memcpy(&root, value->bytes, value->size);
+    if (value->is_large && value->size == sizeof(root))
+        memcpy(&root, value->bytes, sizeof(root));
+    else if (value->is_large && value->size > 0)
+        memcpy(&root.elements, value->bytes, sizeof(root.elements));
     return root;
+}
+
+struct collection_sums collection_sums(const struct collection_value *value)
+{
+    const struct root root = root_of(value);
+    return (struct collection_sums){ root.elements.count, root.elements.bytes };
 }
 
 void collection_hold(struct pages *pages, const struct collection_value *value)
@@ -186,13 +195,11 @@ void collection_open(struct collection *collection, struct pages *pages,
     assert(value->type != KV_TYPE_STRING);
     collection->type = value->type;
     collection->is_large = value->is_large;
-    tree_init(&collection->elements, pages, orders[value->type], strings_of(value->type));
-    tree_init(&collection->index, pages, BY_NAME, strings_of(value->type));
-    collection->index.has_no_digest = true;
-    if (root.elements.page != 0)
-        collection->elements.root = root.elements;
-    if (root.index.page != 0)
-        collection->index.root = root.index;
+    collection->elements =
+        (struct tree){ pages, orders[value->type], strings_of(value->type), false, root.elements };
+    collection->index = (struct tree){ pages, BY_NAME, 2, true, root.index };
+    if (root.elements.page == 0)
+        tree_empty(&collection->elements);
     collection->swept = root.swept;
     collection->packed = value->bytes;
     collection->packed_size = value->is_large ? 0 : value->size;

@@ -76,6 +76,13 @@ void collection_drop(struct pages *pages, const struct collection_value *value);
  * list on their order. The value of a packed one is hashed as its bytes, like a string. */
 uint64_t collection_hash(const struct pages *pages, const struct collection_value *value);
 
+/* How many elements a large value has, and their size in packed form; 0 of a packed one. */
+struct collection_sums {
+    uint32_t count;
+    uint64_t bytes;
+};
+struct collection_sums collection_sums(const struct collection_value *value);
+
 /* -- Opening ----------------------------------------------------------------------------------- */
 
 struct collection {

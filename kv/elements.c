@@ -105,15 +105,11 @@ void job_write_collection(struct kv *kv, const struct kv_argument *key,
     }
 }
 
-bool job_is_full(const struct kv *kv, const struct kv_item *item)
+bool job_is_full(const struct kv_item *item)
 {
     const struct collection_value value = kv_collection_of(item);
-    struct collection collection;
 
-    if (!item->is_large)
-        return false;
-    collection_open(&collection, kv->items.pages, &value);
-    return collection_count(&collection) > JOB_ELEMENTS_MAX;
+    return collection_sums(&value).count > JOB_ELEMENTS_MAX;
 }
 
 void job_store_result(struct kv *kv, const struct job *job, job_combine *combine)
@@ -141,13 +137,10 @@ void job_tell_result(const struct kv *kv, const struct job *job, job_combine *co
 uint64_t job_pages_size(const struct kv *kv, const struct kv_item *item)
 {
     const struct collection_value value = kv_collection_of(item);
-    struct collection collection;
+    const struct collection_sums sums = collection_sums(&value);
 
-    if (!item->is_large)
-        return 0;
-    collection_open(&collection, kv->items.pages, &value);
-    return collection_bytes(&collection) +
-           (uint64_t)collection_count(&collection) * COLLECTION_ELEMENT_BYTES;
+    (void)kv;
+    return sums.bytes + (uint64_t)sums.count * COLLECTION_ELEMENT_BYTES;
 }
 
 /* -- Adding and removing ----------------------------------------------------------------------- */

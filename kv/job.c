@@ -8,10 +8,7 @@ void job_arguments(const struct job *job, struct kv_argument *arguments, uint32_
     size_t offset = 0;
     assert(count <= job->call->count);
     for (uint32_t i = 0; i < count; i++)
-        if (job->call->arguments == NULL)
-            arguments[i] = job->call->pair[i];
-        else
-            (void)kv_call_next_encoded(job->call, &offset, &arguments[i]);
+        (void)kv_call_next(job->call, &offset, &arguments[i]);
 }
 
 void job_tell_answer(const struct job *job, const struct kv_answer *answer)

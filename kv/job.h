@@ -341,7 +341,7 @@ void job_put_there(struct kv *kv, struct opened *opened, const struct lookup *lo
 void job_end_change(struct kv *kv, struct opened *opened);
 /* With what one call adds, a collection still has a count of 32 bits. */
 #define JOB_ELEMENTS_MAX (UINT32_MAX - KV_CALL_ARGUMENTS_MAX)
-bool job_is_full(const struct kv *kv, const struct kv_item *item);
+bool job_is_full(const struct kv_item *item);
 /* About how much memory the item takes besides its value, in the pages of a large collection. */
 uint64_t job_pages_size(const struct kv *kv, const struct kv_item *item);
 /* Gives the key this collection and no expiry, whatever it had. Takes over the collection. */

@@ -72,9 +72,8 @@ static struct branch no_elements(const struct tree *tree)
     return (struct branch){ .key = tree->order == BY_PLACE };
 }
 
-void tree_init(struct tree *tree, struct pages *pages, enum tree_order order, uint32_t strings)
+void tree_empty(struct tree *tree)
 {
-    *tree = (struct tree){ .pages = pages, .order = order, .strings = strings };
     tree->root = no_elements(tree);
 }
 

@@ -44,8 +44,8 @@ struct tree_spot {
     uint32_t passed, offset;        /* in the leaf: the elements before it, and their size */
 };
 
-/* An empty tree. */
-void tree_init(struct tree *tree, struct pages *pages, enum tree_order order, uint32_t strings);
+/* Gives a tree that holds no page the root of no elements. */
+void tree_empty(struct tree *tree);
 
 /* An element for a page. It belongs to the tree that it is then put into. */
 struct tree_element {
