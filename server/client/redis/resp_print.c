@@ -30,22 +30,33 @@ static void put_words(struct resp_printed *printed, const char *words)
     memcpy(printed->head, words, printed->head_size);
 }
 
+/* Writes at most 20 bytes, and returns how many. */
+static uint32_t print_number(uint8_t *text, int64_t number)
+{
+    uint64_t rest = number < 0 ? 0 - (uint64_t)number : (uint64_t)number;
+    uint32_t size = number < 0 ? 2 : 1;
+
+    for (uint64_t bound = 10; bound <= rest; bound *= 10) /* 10^19 is above all, and fits */
+        size++;
+    text[0] = '-';
+    uint8_t *digit = text + size;
+    do
+        *--digit = (uint8_t)('0' + rest % 10);
+    while ((rest /= 10) > 0);
+    return size;
+}
+
+static void end_line(struct resp_printed *printed, size_t size)
+{
+    memcpy(printed->head + size, "\r\n", 2);
+    printed->head_size = size + 2;
+    printed->has_bytes = false;
+}
+
 static void put_number(struct resp_printed *printed, char mark, int64_t number)
 {
-    uint8_t digits[24], *first = digits + sizeof digits;
-    uint64_t rest = number < 0 ? 0 - (uint64_t)number : (uint64_t)number;
-
-    *--first = '\n';
-    *--first = '\r';
-    do
-        *--first = (uint8_t)('0' + rest % 10);
-    while ((rest /= 10) > 0);
-    if (number < 0)
-        *--first = '-';
-    *--first = (uint8_t)mark;
-    printed->has_bytes = false;
-    printed->head_size = (size_t)(digits + sizeof digits - first);
-    memcpy(printed->head, first, printed->head_size);
+    printed->head[0] = (uint8_t)mark;
+    end_line(printed, 1 + print_number(printed->head + 1, number));
 }
 
 /* Prints a single line: replaces control characters, and leaves room for the line end. */
@@ -55,8 +66,7 @@ static void put_line(struct resp_printed *printed, char mark, const char *code, 
     for (size_t i = 0; i < printed->head_size; i++)
         if (printed->head[i] < ' ' || printed->head[i] == 0x7f)
             printed->head[i] = ' ';
-    memcpy(printed->head + printed->head_size, "\r\n", 2);
-    printed->head_size += 2;
+    end_line(printed, printed->head_size);
 }
 
 static void put_text(struct resp_printed *printed, char mark, const struct kv_answer *answer)
@@ -126,7 +136,7 @@ int resp_print_score(const struct kv_answer *answer, char text[RESP_SCORE_MAX])
 
     memcpy(&score, &answer->number, sizeof score);
     if (score > -1e17 && score < 1e17 && (double)(int64_t)score == score)
-        return snprintf(text, RESP_SCORE_MAX, "%" PRId64, (int64_t)score);
+        return (int)print_number((uint8_t *)text, (int64_t)score);
     for (int digits = 15; digits <= 17; digits++) {
         size = snprintf(text, RESP_SCORE_MAX, "%.*g", digits, score);
         if (strtod(text, NULL) == score)
@@ -139,12 +149,14 @@ static void put_score(struct resp_printed *printed, const struct kv_answer *answ
                       enum resp_version version)
 {
     char text[RESP_SCORE_MAX];
-    int size = resp_print_score(answer, text);
+    const int size = resp_print_score(answer, text);
 
     if (answer->form == KV_FORM_DOUBLE && version == RESP_3)
-        put(printed, ",%s\r\n", text);
+        put_words(printed, ",");
     else
-        put(printed, "$%d\r\n%s\r\n", size, text);
+        put_number(printed, '$', size);
+    memcpy(printed->head + printed->head_size, text, (size_t)size);
+    end_line(printed, printed->head_size + (size_t)size);
 }
 
 /* Prints types that RESP 2 does not have. */
