@@ -94,7 +94,7 @@ bool job_find(const struct kv *kv, const struct kv_argument *key, struct found *
 
 struct place job_first_place(const struct kv *kv, const struct job *job)
 {
-    struct kv_argument key;
+    struct kv_argument key = { 0 };
 
     job_arguments(job, &key, 1);
     return kv_find_key(kv, &(struct kv_key){ key.bytes, key.size, job->call->database,

@@ -51,7 +51,7 @@ bool job_together_is_proper(const struct kv_call *call)
 
 bool job_next_watched(const struct kv_call *call, struct watched *watched)
 {
-    struct kv_argument version;
+    struct kv_argument version = { 0 };
 
     if (watched->count == call->numbers[0])
         return false;

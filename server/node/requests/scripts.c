@@ -99,7 +99,7 @@ static bool has_changed(struct node *node, const struct kv_argument *key,
 static void run_together(struct node *node, const struct kv_call *call, struct buffer *answer)
 {
     const struct script_budget *budget = &node->scripts.program.budget;
-    struct kv_argument key, version, item;
+    struct kv_argument key, version = { 0 }, item;
     struct kv_call one;
     size_t offset = 0;
 

@@ -668,7 +668,7 @@ static bool is_wrong_source(const struct node *node, const struct kv_command *co
     struct kv_call length = { .opcode = KV_CALL_LLEN, .database = move.database };
     int64_t number = 0;
     const struct kv_listener listener = { .tell = keep_number, .context = &number };
-    struct kv_argument from;
+    struct kv_argument from = { 0 };
     size_t offset = 0;
 
     if (move.opcode != KV_CALL_LMOVE || (command->sequence & WAIT_MINDS_TYPE) != 0)
