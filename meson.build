@@ -12,6 +12,8 @@ endif
 cc = meson.get_compiler('c')
 add_project_arguments('-Wshadow', '-Wconversion', '-D_POSIX_C_SOURCE=200809L',
   '-DRAFTKV_VERSION="@0@"'.format(meson.project_version()), language: 'c')
+# Nothing here is a shared library. Without this, GCC puts no function of a header in line.
+add_project_arguments(cc.get_supported_arguments('-fno-semantic-interposition'), language: 'c')
 
 cjson_dep = dependency('libcjson')
 # Debian's libaio has no pkg-config file.
