@@ -106,6 +106,8 @@ void kv_prefetch_commands(const struct kv *kv, struct kv_command *commands, uint
     struct kv_key keys[KV_PREFETCH_MAX];
 
     assert(count <= KV_PREFETCH_MAX);
+    if (count == 0)
+        return;
     for (uint32_t i = 0; i < count; i++) {
         const struct kv_command *command = &commands[i];
         keys[i] = command->type == KV_CALL
