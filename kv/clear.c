@@ -139,7 +139,7 @@ static struct kv **find_cleared(struct store *store)
 bool kv_has_cleared(const struct kv *kv)
 {
     return kv->store->freed != NULL || *find_cleared(kv->store) != NULL ||
-           kv->store->pages.dropped != 0;
+           kv->store->pages.dropped != 0 || kv->store->stale_count > 0;
 }
 
 static struct kv *take_from_list(struct store *store)
@@ -154,7 +154,8 @@ void kv_free_cleared(struct kv *kv, uint32_t blocks)
 {
     struct store *store = kv->store;
 
-    (void)pages_give_back(&store->pages, blocks);
+    if (!pages_give_back(&store->pages, blocks))
+        kv_sweep(store, blocks);
     if (store->freed == NULL && *find_cleared(store) != NULL)
         store->freed = take_from_list(store);
     if (store->freed == NULL)

@@ -1,8 +1,8 @@
 /* Sorted sets have a second tree, the index: the same elements, ordered by name. An element of the
  * index is stale if the set itself does not have it. So a million members can be cut out of the set
  * at once, and of the index later: each change then looks at a few of its elements, one after the
- * other, and removes those that are stale. There are some if the index has more elements than the
- * set. */
+ * other, and removes those that are stale; kv/sweep.c does the rest. There are some if the index
+ * has more elements than the set. */
 #include "kv/collection.h"
 
 #include <assert.h>
@@ -483,23 +483,38 @@ static void index_anew(struct collection *collection)
     }
 }
 
-static void sweep_index(struct collection *collection)
+void collection_sweep(struct collection *set, uint32_t count)
 {
-    struct tree *index = &collection->index;
-    uint32_t count = collection->elements.root.count;
+    struct tree *index = &set->index;
     struct element element;
 
-    if (count <= INDEX_NOW && count < index->root.count / 2)
-        index_anew(collection);
-    for (uint32_t i = 0; i < SWEEP && has_stale(collection); i++) {
-        if (collection->swept >= index->root.count)
-            collection->swept = 0;
-        (void)read_element(collection, tree_at(index, collection->swept), &element);
-        if (is_stale(collection, &element))
-            tree_replace(index, collection->swept, 1, NULL);
+    for (; count > 0 && has_stale(set); count--) {
+        if (set->swept >= index->root.count)
+            set->swept = 0;
+        (void)read_element(set, tree_at(index, set->swept), &element);
+        if (is_stale(set, &element))
+            tree_replace(index, set->swept, 1, NULL);
         else
-            collection->swept++;
+            set->swept++;
     }
+}
+
+/* A sweep looks at all of the index: so it is not begun for less than a ninth. */
+bool collection_is_wasteful(const struct collection_value *value)
+{
+    const struct root root = root_of(value);
+    const uint64_t count = root.elements.count;
+
+    return root.index.count > count + count / 8 + CUT_NOW;
+}
+
+static void sweep_index(struct collection *set)
+{
+    const uint32_t count = set->elements.root.count;
+
+    if (count <= INDEX_NOW && count < set->index.root.count / 2)
+        index_anew(set);
+    collection_sweep(set, SWEEP);
 }
 
 /* After each change. */
@@ -701,6 +716,18 @@ bool collection_next(struct walk *walk, struct element *element)
     return true;
 }
 
+void collection_each(const struct collection *collection, collection_visit *visit, void *context)
+{
+    struct element element;
+    struct walk walk;
+
+    collection_walk(&walk, collection, 0, collection_count(collection), false);
+    if (collection->is_large && !has_stale(collection))
+        walk.tree = by_name(collection);
+    while (collection_next(&walk, &element))
+        visit(context, &element);
+}
+
 uint32_t collection_scan(const struct collection *collection, uint32_t cursor, uint32_t count,
                          collection_visit *visit, void *context)
 {
@@ -711,9 +738,7 @@ uint32_t collection_scan(const struct collection *collection, uint32_t cursor, u
     struct walk walk;
 
     if (!collection->is_large) {
-        collection_walk(&walk, collection, 0, collection_count(collection), false);
-        while (collection_next(&walk, &element))
-            visit(context, &element);
+        collection_each(collection, visit, context);
         return 0;
     }
     (void)tree_find(tree, &point, &spot);

@@ -166,6 +166,12 @@ struct bound {
  * elements from score a to b are those from { a, NULL, false } up to { b, NULL, true }. */
 uint32_t collection_before(const struct collection *collection, const struct bound *bound);
 
+/* Members that were cut out of a sorted set with many others stay in its index for a while. Each
+ * change removes a few, and collection_sweep() those among the next `count`: that changes the root,
+ * and no element. collection_is_wasteful(): it is worth it. O(1). */
+bool collection_is_wasteful(const struct collection_value *value);
+void collection_sweep(struct collection *set, uint32_t count);
+
 /* -- Walking ----------------------------------------------------------------------------------- */
 
 /* Tells elements one after the other, in either direction:
@@ -196,6 +202,8 @@ bool collection_next(struct walk *walk, struct element *element);
 typedef void collection_visit(void *context, const struct element *element);
 uint32_t collection_scan(const struct collection *collection, uint32_t cursor, uint32_t count,
                          collection_visit *visit, void *context);
+/* Visits all, in the order of the hash where that costs no more: others find names faster so. */
+void collection_each(const struct collection *collection, collection_visit *visit, void *context);
 
 /* -- Saving and loading ------------------------------------------------------------------------ */
 

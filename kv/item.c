@@ -282,6 +282,14 @@ void item_drop_root(struct items *items, uint32_t item)
                         &(struct collection_value){ view.type, true, view.value, view.value_size });
 }
 
+void item_set_root(struct items *items, uint32_t item, const uint8_t *root, uint32_t size)
+{
+    const struct item_long *changed = long_of(head_of(items, item));
+
+    assert(changed->value_size == size && long_keeper(changed) == NULL);
+    memcpy(long_body(changed) + changed->key_size, root, size);
+}
+
 /* Gives the item a body of its own with room for a value of this length, and moves its content
  * there. */
 static void long_make_room(struct items *items, struct item_long *item, uint32_t value_size)

@@ -96,6 +96,8 @@ bool item_rewrite(struct items *items, uint32_t item, const struct item_content 
 /* Drops the root of a large collection: before the item gets another value or is dropped, unless
  * the caller takes the root over. */
 void item_drop_root(struct items *items, uint32_t item);
+/* Gives it another root of the same elements. */
+void item_set_root(struct items *items, uint32_t item, const uint8_t *root, uint32_t size);
 /* Writes `size` bytes at `offset` of a value that is longer than PART_SIZE. It becomes `value_size`
  * long, which is not shorter than now, and has zeros where it had nothing and gets nothing. With
  * `size` 0 and the same length, the value stays as it is. */

@@ -102,6 +102,7 @@ struct kv *kv_free_some(struct kv *kv, uint32_t blocks)
 
     kv_save_stop(kv);
     kv_release_arrivals(kv);
+    store->stale_count = 0;
     if (kv_has_cleared(kv)) {
         kv_free_cleared(kv, blocks);
         return kv;
@@ -344,6 +345,8 @@ static void close_item(struct kv *kv, struct place *place, const struct kv_item 
         add_item(kv, place, &new.content, item->expires_ms);
     }
     change_digest(kv, place->slot, old, new.digest);
+    if (item->is_large)
+        kv_note_stale(kv, place, item);
 }
 
 void kv_close_item(struct kv *kv, struct place *place, const struct kv_item *item, uint64_t old)

@@ -71,7 +71,7 @@ const struct kv *kv_database(const struct kv *kv, uint32_t number);
 void kv_count_keys(const struct kv *kv, uint32_t number, uint64_t *keys, uint64_t *expiring);
 
 /* KV_CALL_CLEAR (kv/call.h) empties a large store at once, and puts the old content aside; the same
- * goes for a large collection that is deleted. kv_has_cleared() says whether some of it can be
+ * goes for a large collection that is deleted or cut. kv_has_cleared() says whether some of it can be
  * freed now. kv_free_cleared() releases about `blocks` (at least 1) of the allocator's blocks; call
  * it once a turn until nothing is left. Content that is being saved stays until the save ends. */
 bool kv_has_cleared(const struct kv *kv);

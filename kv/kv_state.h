@@ -53,6 +53,13 @@ struct arrival {
     uint16_t slot, database;
 };
 
+/* A sorted set whose index is to be swept (sweep.c). */
+#define KV_STALE_MAX 256
+struct stale_key {
+    uint64_t hash;
+    uint32_t slot;
+};
+
 /* A database. */
 struct kv {
     struct store *store; /* that it belongs to */
@@ -97,6 +104,8 @@ struct store {
      * in that list no more. */
     struct kv *cleared, *freed;
     uint64_t cleared_bytes;
+    struct stale_key stale[KV_STALE_MAX];
+    uint32_t stale_count;
     bool is_loading;
     struct kv_image expected; /* while it is loading: what it shall be */
     uint64_t loaded_keys;
@@ -186,6 +195,11 @@ void kv_make_empty(struct kv *kv);
 void kv_make_slots(struct kv *kv);
 /* Like array_release(), whatever the database has. */
 uint32_t kv_release_database(struct kv *kv, uint32_t blocks);
+
+/* Call kv_note_stale() for each large collection that is written. kv_sweep() looks at `count`
+ * elements of one index that needs it. */
+void kv_note_stale(struct kv *kv, const struct place *place, const struct kv_item *item);
+void kv_sweep(struct store *store, uint32_t count);
 
 /* Removes all keys from a slot, one by one. */
 void kv_empty_slot(struct kv *kv, uint32_t slot);

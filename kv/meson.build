@@ -6,6 +6,6 @@ kv_lib = static_library('kv',
   'fields.c', 'glob.c', 'group_info.c', 'group_reads.c', 'groups.c', 'hash.c', 'image.c', 'item.c', 'job.c', 'keys.c', 'kv.c', 'lists.c',
   'load.c',
   'members.c', 'memory.c', 'numbers.c', 'observe.c', 'pages.c', 'parts.c', 'prefetch.c', 'save.c', 'scan.c', 'sets.c',
-  'slab.c', 'slot.c', 'sorted_sets.c', 'stream_elements.c', 'stream_fields.c', 'streams.c', 'strings.c', 'table.c', 'together.c', 'tree.c',
+  'slab.c', 'slot.c', 'sorted_sets.c', 'stream_elements.c', 'stream_fields.c', 'streams.c', 'strings.c', 'sweep.c', 'table.c', 'together.c', 'tree.c',
   'users.c',
   include_directories: root_inc)

@@ -159,7 +159,7 @@ static void combine(const struct kv *kv, const struct job *job, uint32_t first,
         make_room(&sources, i, type, &room);
     members_start(&sources.members, kv->items.pages, type, &room);
     for (sources.from = from; sources.from < end; sources.from++)
-        (void)collection_scan(set_of(&sources, sources.from), 0, UINT32_MAX, visit, &sources);
+        collection_each(set_of(&sources, sources.from), visit, &sources);
     members_end(&sources.members, sources.scores, result);
     close_sources(&sources);
 }

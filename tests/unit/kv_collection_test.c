@@ -352,6 +352,8 @@ static void change_side(struct side *side, const struct change *change, bool is_
         collection_insert(open, change->place, &element.name);
     else
         ck_assert_int_eq(collection_put(open, &element), !is_there);
+    if (side->counting.fill == 0xa5 && change->naive.name % 16 == 0) /* as a node likes */
+        collection_sweep(open, 50);
 }
 
 static void change_both(struct world *world, const struct change *change)
@@ -467,8 +469,10 @@ static void check_scan(struct world *world, struct side *side)
             ck_assert_uint_ge(visited.count, before + each);
     } while (cursor != 0);
     ck_assert_uint_eq(visited.count, world->twin.count);
+    collection_each(&side->open, visit, &visited);
+    ck_assert_uint_eq(visited.count, 2 * world->twin.count);
     for (uint32_t i = 0; i < world->twin.count; i++)
-        ck_assert_uint_eq(visited.times[world->twin.list[i].name], 1);
+        ck_assert_uint_eq(visited.times[world->twin.list[i].name], 2);
 }
 
 /* -- Tests ------------------------------------------------------------------------------------- */

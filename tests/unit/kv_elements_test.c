@@ -181,32 +181,38 @@ START_TEST(a_scan_finds_each_member_that_stays)
 }
 END_TEST
 
-/* The index of a sorted set still has most of the members that were cut out. One scan looks at a
- * bounded number of them, and the scans together find all that are left. */
-START_TEST(a_scan_ends_early_where_many_members_were_cut_out)
+enum { BEFORE_CUT = 20000, AFTER_CUT = 600 };
+
+/* A sorted set, whose index still has most of the members that were cut out. */
+static void cut_most_members(struct kv *kv)
 {
-    enum { MEMBERS = 20000, LEFT = 600 };
     static const char score[] = "@@@@@@@@"; /* 32.5 */
-    struct counting counting = { .fill = 0xa5 };
-    struct kv *kv = open_kv(&counting);
-    uint32_t found = 0, steps = 0;
-    int64_t cursor = 0;
-    for (uint32_t i = 0; i < MEMBERS; i++) {
+    for (uint32_t i = 0; i < BEFORE_CUT; i++) {
         char name[24];
         const struct kv_argument member = { (const uint8_t *)name, 8 };
         (void)snprintf(name, sizeof(name), "m%07u", i);
         call(kv, KV_CALL_ZADD, score, &member, no_numbers, 0, &heard);
     }
     call(kv, KV_CALL_ZREMRANGE, "", &(struct kv_argument){ (const uint8_t *)"", 0 },
-         (int64_t[]){ 0, -LEFT - 1 }, 0, &heard);
-    ck_assert_int_eq(heard.number, MEMBERS - LEFT);
+         (int64_t[]){ 0, -AFTER_CUT - 1 }, 0, &heard);
+    ck_assert_int_eq(heard.number, BEFORE_CUT - AFTER_CUT);
+}
+
+/* One scan looks at a bounded number of them, and the scans together find all that are left. */
+START_TEST(a_scan_ends_early_where_many_members_were_cut_out)
+{
+    struct counting counting = { .fill = 0xa5 };
+    struct kv *kv = open_kv(&counting);
+    uint32_t found = 0, steps = 0;
+    int64_t cursor = 0;
+    cut_most_members(kv);
     do {
-        call(kv, KV_CALL_ZSCAN, NULL, NULL, (int64_t[]){ cursor, MEMBERS }, 0, &heard);
+        call(kv, KV_CALL_ZSCAN, NULL, NULL, (int64_t[]){ cursor, BEFORE_CUT }, 0, &heard);
         cursor = strtoll(heard.texts[0], NULL, 10);
         found += heard.count - 1;
-    } while (cursor != 0 && steps++ < MEMBERS);
-    ck_assert_uint_eq(found, LEFT);
-    ck_assert_uint_ge(steps, MEMBERS / 2000);
+    } while (cursor != 0 && steps++ < BEFORE_CUT);
+    ck_assert_uint_eq(found, AFTER_CUT);
+    ck_assert_uint_ge(steps, BEFORE_CUT / 2000);
     close_kv(kv, &counting);
 }
 END_TEST
@@ -236,6 +242,24 @@ START_TEST(a_large_set_is_deleted_at_once_and_freed_in_slices)
     }
     ck_assert_uint_gt(slices, 10);
     ck_assert_uint_lt(counting.bytes - empty, (full - empty) / 4);
+    close_kv(kv, &counting);
+}
+END_TEST
+
+/* Also if it gets another name at once, and nobody writes it afterwards. */
+START_TEST(what_is_cut_out_of_a_sorted_set_leaves_its_index_in_slices)
+{
+    struct counting counting = { .fill = 0xa5 };
+    struct kv *kv = open_kv(&counting);
+    uint32_t slices = 0;
+    cut_most_members(kv);
+    call(kv, KV_CALL_RENAME, "other", NULL, no_numbers, 0, &heard);
+    const uint64_t digest = kv_digest(kv), full = counting.bytes;
+    for (; kv_has_cleared(kv); slices++)
+        kv_free_cleared(kv, 100);
+    ck_assert_uint_gt(slices, (BEFORE_CUT - 2 * AFTER_CUT) / 100);
+    ck_assert_uint_gt(full - counting.bytes, 2 * 16 * (BEFORE_CUT - 2 * AFTER_CUT));
+    ck_assert_uint_eq(kv_digest(kv), digest);
     close_kv(kv, &counting);
 }
 END_TEST
@@ -620,6 +644,7 @@ int main(void)
     tcase_add_test(tc, a_scan_finds_each_member_that_stays);
     tcase_add_test(tc, a_scan_ends_early_where_many_members_were_cut_out);
     tcase_add_test(tc, a_large_set_is_deleted_at_once_and_freed_in_slices);
+    tcase_add_test(tc, what_is_cut_out_of_a_sorted_set_leaves_its_index_in_slices);
     tcase_add_test(tc, a_store_with_a_large_set_is_freed_in_slices);
     tcase_add_test(tc, a_full_set_takes_no_more);
     tcase_add_test(tc, a_large_hash_is_saved_in_parts);
