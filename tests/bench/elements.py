@@ -1,17 +1,21 @@
 #!/usr/bin/env python3
 """`./dev bench elements`: what collections cost.
 
-    elements.py --build build [--dir DIR] [--rounds N] [--members N] [--only speed|sets|turns]
+    elements.py --build build [--dir DIR] [--rounds N] [--members N] [--only speed|memory|sets|turns]
 
   speed   commands on one key each, and SET of many, at 50 connections with 16 requests under way, on three nodes and
           on a Redis that flushes each write, in turns: the median of the ratios, and the processor time of a request
+  memory  bytes for each of a million elements of 16 bytes, and for a key with five small fields, as one node and Redis
+          count them
   sets    processor time of commands that combine two sets of 150,000 members each, by one node and by Redis, in turns
   turns   the longest turn of any node while a set of --members is saved, copied, written, renamed, sent to a new node,
           expired, deleted and flushed, and other clients read and write. What counts is processor time (turns.py)"""
 
 import concurrent.futures
+import contextlib
 import pathlib
 import random
+import re
 import shutil
 import statistics
 import sys
@@ -29,6 +33,14 @@ from turns import LIMIT_US, MeteredCluster, percentile  # noqa: E402
 COMBINATIONS = ("zunionstore", "zinterstore", "zdiffstore", "sunionstore", "sinterstore", "sdiffstore", "zrangestore")
 COMBINED_MEMBERS = 150_000
 COMMANDS = ("set", "hset", "lpush", "sadd", "zadd", "zrange")
+# What is measured: the command that adds one, of a name; how many; and the most bytes for each, rounded.
+KEPT = {
+    "member of a set": (lambda name: ["SADD", "k", name], 1_000_000, 23),
+    "field of a hash": (lambda name: ["HSET", "k", name, name], 1_000_000, 42),
+    "member of a sorted set": (lambda name: ["ZADD", "k", int(name) * 7919 % 1_000_003, name], 1_000_000, 64),
+    "element of a list": (lambda name: ["RPUSH", "k", name], 1_000_000, 18),
+    "key with 5 fields": (lambda name: ["HSET", name, *(b"%08d" % (i // 2) for i in range(10))], 200_000, None),
+}
 REQUESTS = 100_000  # of one run
 MEMBERS_AT_ONCE, COMMANDS_AT_ONCE = 100, 50
 WRITES = 1024
@@ -66,6 +78,39 @@ def measure_speed(build, directory, rounds):
         stop_stores(stores)
 
 
+@contextlib.contextmanager
+def one_node_and_redis(build, directory):
+    """[(a client, the server's process id)]"""
+    with Cluster(build, 1, directory=directory) as cluster:
+        node = cluster.start()
+        redis = Redis(build, directory)
+        try:
+            yield [(Resp(port, timeout=SETTLED_SECONDS_MAX), pid)
+                   for port, pid in ((node.client_port, node.pid), (redis.port, *redis.pids()))]
+        finally:
+            redis.stop()
+
+
+def bytes_for_each(client, command, count):
+    def used():
+        return int(re.search(rb"used_memory:(\d+)", client.value("INFO", "memory"))[1])
+
+    before = used()
+    for first in range(0, count, WRITES):
+        client.ask_all([command(b"%016d" % i) for i in range(first, min(first + WRITES, count))])
+    return (used() - before) / count
+
+
+def measure_memory(build, directory):
+    print(f"{'bytes for each':24}{'raftkv':>10}{'Redis':>10}{'at most':>10}", flush=True)
+    for name, (command, count, most) in KEPT.items():
+        with one_node_and_redis(build, directory) as stores:
+            ours, theirs = (bytes_for_each(client, command, count) for client, _ in stores)
+        most = most or round(theirs)
+        print(f"{name:24}{ours:>10.1f}{theirs:>10.1f}{most:>10}", flush=True)
+        check(round(ours) <= most, f"a {name} takes at most {most} bytes")
+
+
 def fill_sets(client):
     """Half of the members of each set are in the other one too. Their order is that of their scores."""
     for key, first in ("a", 0), ("b", COMBINED_MEMBERS // 2):
@@ -85,25 +130,18 @@ def combination(command):
 
 
 def measure_sets(build, directory, rounds):
-    with Cluster(build, 1, directory=directory) as cluster:
-        node = cluster.start()
-        redis = Redis(build, directory)
-        try:
-            stores = [(Resp(port, timeout=SETTLED_SECONDS_MAX), pid)
-                      for port, pid in ((node.client_port, node.pid), (redis.port, *redis.pids()))]
-            for client, _ in stores:
-                fill_sets(client)
-            print(f"{'ms':14}{'raftkv':>10}{'Redis':>10}{'ratio':>8}", flush=True)
-            for command in COMBINATIONS:
-                taken = [0.0, 0.0]
-                for place, (client, pid) in enumerate(stores * rounds):
-                    before = cpu_seconds(pid)
-                    check(client.value(*combination(command)) > 0, f"{command} makes a set")
-                    taken[place % 2] += 1000 * (cpu_seconds(pid) - before) / rounds
-                    client.value("UNLINK", "to")
-                print(f"{command:14}{taken[0]:>10.0f}{taken[1]:>10.0f}{taken[0] / taken[1]:>8.2f}", flush=True)
-        finally:
-            redis.stop()
+    with one_node_and_redis(build, directory) as stores:
+        for client, _ in stores:
+            fill_sets(client)
+        print(f"{'ms':14}{'raftkv':>10}{'Redis':>10}{'ratio':>8}", flush=True)
+        for command in COMBINATIONS:
+            taken = [0.0, 0.0]
+            for place, (client, pid) in enumerate(stores * rounds):
+                before = cpu_seconds(pid)
+                check(client.value(*combination(command)) > 0, f"{command} makes a set")
+                taken[place % 2] += 1000 * (cpu_seconds(pid) - before) / rounds
+                client.value("UNLINK", "to")
+            print(f"{command:14}{taken[0]:>10.0f}{taken[1]:>10.0f}{taken[0] / taken[1]:>8.2f}", flush=True)
 
 
 def fill(client, key, members):
@@ -250,6 +288,8 @@ def measure_turns(build, directory, members):
 def measure(options, directory):
     if options.only in (None, "speed"):
         measure_speed(options.build, directory, options.rounds)
+    if options.only in (None, "memory"):
+        measure_memory(options.build, directory)
     if options.only in (None, "sets"):
         measure_sets(options.build, directory, options.rounds)
     if options.only in (None, "turns"):
@@ -260,7 +300,7 @@ def main():
     parser = measure_build(__doc__)
     parser.add_argument("--rounds", type=int, default=5, help="of each command (%(default)s)")
     parser.add_argument("--members", type=int, default=10_000_000, help="(%(default)s)")
-    parser.add_argument("--only", choices=("speed", "sets", "turns"))
+    parser.add_argument("--only", choices=("speed", "memory", "sets", "turns"))
     return run(measure, parser.parse_args())
 
 
