@@ -635,6 +635,7 @@ struct kv_pending {
     uint32_t longest;
     bool takes;
     uint64_t grown;
+    uint32_t element; /* the longest that they add to a collection */
 };
 /* Upper bounds for the cost of a call, to be checked before it enters the log. `pending` NULL: no
  * write is under way. The bounds of several calls can be added up (kv/cost.c). */
@@ -645,6 +646,7 @@ struct kv_cost {
      * stream that are shorter than the next ones. */
     uint64_t told;
     uint32_t longest; /* the longest value that it may write */
+    uint32_t element; /* the longest that it may add to a collection */
     bool takes;       /* it takes values from their keys, and keeps them */
 };
 void kv_call_cost(const struct kv *kv, const struct kv_call *call, const struct kv_pending *pending,

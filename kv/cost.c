@@ -57,6 +57,11 @@ static void leaves(const struct estimate *estimate, uint64_t size)
     estimate->cost->longest = (uint32_t)larger(estimate->cost->longest, size);
 }
 
+static void adds_element(const struct estimate *estimate, uint64_t size)
+{
+    estimate->cost->element = (uint32_t)larger(estimate->cost->element, size);
+}
+
 static void tells(const struct estimate *estimate, uint64_t size)
 {
     estimate->cost->told += size + JOB_ANSWER_BYTES;
@@ -280,6 +285,7 @@ void cost_small(const struct estimate *estimate)
 void cost_swap(const struct estimate *estimate)
 {
     leaves(estimate, estimate->kv->store->value_size_max);
+    adds_element(estimate, estimate->kv->store->element_size_max);
     tells(estimate, 0);
 }
 
@@ -302,6 +308,12 @@ static struct measured measure(const struct estimate *estimate, const struct kv_
         .count = count,
         .told = collection_bytes(&opened.elements) + 3 * JOB_ANSWER_BYTES * count,
     };
+}
+
+/* The longest element that any collection may have when the call is carried out. */
+static uint64_t longest_of_all(const struct estimate *estimate)
+{
+    return larger(estimate->kv->store->element_size_max, estimate->pending.element);
 }
 
 /* An entry ends before this anyway. So no command is refused because it changes many elements. */
@@ -339,7 +351,9 @@ static void puts_elements(const struct estimate *estimate, uint64_t changed)
         estimate->cost->moved -= (call->count - changed) * JOB_KEY_WORK;
     estimate->cost->grown = cost_changes(estimate, changed) + call->arguments_size + ITEM_BYTES +
                             DECIMAL_PRINTED_MAX + (uint64_t)call->count * COLLECTION_ELEMENT_BYTES;
-    leaves(estimate, larger(smaller(call->arguments_size, call->value_max), COLLECTION_PACKED_MAX));
+    leaves(estimate, COLLECTION_PACKED_MAX);
+    adds_element(estimate, smaller(call->arguments_size, 2 * (uint64_t)call->value_max) +
+                               DECIMAL_PRINTED_MAX);
     tells(estimate, DECIMAL_PRINTED_MAX);
 }
 
@@ -409,20 +423,22 @@ void cost_remove(const struct estimate *estimate)
 void cost_get_values(const struct estimate *estimate)
 {
     const struct job job = { .call = estimate->call };
-    uint64_t most = estimate->kv->store->value_size_max;
+    const uint64_t copied = smaller(estimate->pending.longest, COLLECTION_PACKED_MAX);
+    const uint64_t added = larger(estimate->pending.element, copied);
+    uint64_t most = estimate->kv->store->element_size_max;
     size_t at = kv_argument_size(estimate->key.size);
     struct element found = { 0 };
     struct kv_argument name;
     struct opened hash;
 
-    const bool are_long = most > estimate->pending.longest && most > SMALL_VALUE;
+    const bool are_long = most > added && most > SMALL_VALUE;
     tells(estimate, 0); /* the array's header */
     if (are_long)
         job_open_key(estimate->kv, &job, &estimate->key, &hash);
     while (kv_call_next(estimate->call, &at, &name)) {
         if (are_long)
             most = collection_get(&hash.elements, &name, &found) ? found.value.size : 0;
-        tells(estimate, larger(most, estimate->pending.longest));
+        tells(estimate, larger(most, added));
     }
 }
 
@@ -439,7 +455,7 @@ void cost_some(const struct estimate *estimate)
 {
     const struct measured now = measure(estimate, &estimate->key);
     const int64_t wanted = job_wanted(estimate->call);
-    const uint64_t longest = larger(estimate->kv->store->value_size_max, estimate->pending.longest);
+    const uint64_t longest = longest_of_all(estimate);
     const uint64_t all = now.told + estimate->pending.grown;
     const uint64_t most = now.count + estimate->pending.grown;
     const uint64_t count = wanted < 0 ? 0 - (uint64_t)wanted : smaller((uint64_t)wanted, most);
@@ -460,7 +476,7 @@ void cost_pop(const struct estimate *estimate)
 /* The longest element that the list may have. */
 static uint64_t longest_element(const struct estimate *estimate, const struct kv_argument *key)
 {
-    const uint64_t longest = larger(estimate->kv->store->value_size_max, estimate->pending.longest);
+    const uint64_t longest = longest_of_all(estimate);
     return longest <= SMALL_VALUE
                ? longest
                : smaller(longest, measure(estimate, key).told + estimate->pending.grown);
@@ -518,7 +534,7 @@ void cost_move_one(const struct estimate *estimate)
     cost_put(estimate);
     estimate->cost->moved += 2 * size;
     estimate->cost->grown += size;
-    leaves(estimate, size);
+    adds_element(estimate, size);
     tells(estimate, size);
 }
 
@@ -576,7 +592,7 @@ void cost_store_range(const struct estimate *estimate)
 void cost_scan_elements(const struct estimate *estimate)
 {
     const uint64_t all = measure(estimate, &estimate->key).told + estimate->pending.grown;
-    const uint64_t longest = larger(estimate->kv->store->value_size_max, estimate->pending.longest);
+    const uint64_t longest = longest_of_all(estimate);
     const uint64_t told =
         smaller(all, SCAN_BYTES_MAX + longest + UINT64_C(2) * JOB_ANSWER_BYTES * SCAN_KEYS_MAX);
 
@@ -632,6 +648,7 @@ void kv_cost_add(struct kv_cost *sum, const struct kv_call *call, const struct k
     sum->moved += cost->moved;
     sum->told += cost->told;
     sum->longest = cost->longest > sum->longest ? cost->longest : sum->longest;
+    sum->element = cost->element > sum->element ? cost->element : sum->element;
     sum->takes |= cost->takes;
 }
 
@@ -648,6 +665,7 @@ void cost_together(const struct estimate *estimate)
             .longest = (uint32_t)larger(estimate->pending.longest, cost->longest),
             .takes = estimate->pending.takes || cost->takes,
             .grown = estimate->pending.grown + cost->grown,
+            .element = (uint32_t)larger(estimate->pending.element, cost->element),
         };
         kv_call_cost(estimate->kv, &inner, &pending, &one);
         kv_cost_add(cost, &inner, &one);

@@ -75,6 +75,7 @@ void kv_draft_begin(struct kv_draft *draft, const struct kv *kv, uint64_t clock_
     own->last_version = store->last_version;
     own->unix_ms = store->unix_ms;
     own->changes = store->changes;
+    own->element_size_max = store->element_size_max;
 }
 
 void kv_draft_end(struct kv_draft *draft)

@@ -388,7 +388,7 @@ static void cost_news(const struct estimate *estimate, const struct job *job,
     const bool may_read = has_group || estimate->pending.longest > 0;
     const uint32_t count = may_read ? given(job, stream, from, end - from) : 0;
     const uint64_t most = (uint64_t)job->call->numbers[0], moved = estimate->cost->moved;
-    uint64_t longest = estimate->pending.longest;
+    uint64_t longest = estimate->pending.element;
     struct element next;
 
     stream_tells_entries(estimate, stream, (struct range){ from, count });

@@ -287,7 +287,10 @@ static struct written written_as(struct kv *kv, const struct place *place,
         .version = item->version,
         .expires_ms = item->expires_ms,
     };
-    kv_note_size(kv->store, item->value_size);
+    if (item->type != KV_TYPE_STRING) /* a loaded one has elements that were not noted */
+        kv_note_size(kv->store, item->value_size);
+    if (kv->store->value_size_max < item->value_size)
+        kv->store->value_size_max = item->value_size;
     if (kv->store->key_size_max < item->key_size)
         kv->store->key_size_max = item->key_size;
     return (struct written){

@@ -88,6 +88,7 @@ struct store {
     uint64_t clock_ms;
     int64_t unix_ms;                       /* Unix time less the log clock; 0: never told */
     uint32_t key_size_max, value_size_max; /* ever */
+    uint32_t element_size_max;             /* the same in collections, packed */
     const struct kv_observer *observer;    /* or NULL */
     const struct kv_call *observed; /* that is carried out; NULL: nobody wants to know its events */
     struct changes own_changes;
@@ -121,11 +122,11 @@ static inline bool kv_is_observed(const struct store *store)
            (store->observer->on_event != NULL || store->observer->changes_max > 0);
 }
 
-/* For the bounds of kv/cost.c: there is a string of this size, or an element of a collection. */
+/* For the bounds of kv/cost.c: a collection has an element of up to this size. */
 static inline void kv_note_size(struct store *store, uint32_t size)
 {
-    if (store->value_size_max < size)
-        store->value_size_max = size;
+    if (store->element_size_max < size)
+        store->element_size_max = size;
 }
 
 /* kv_database(), for those that write. */

@@ -328,7 +328,7 @@ END_TEST
 /* Or the readers of a queue would not fit the batch that has their jobs. */
 START_TEST(entries_under_way_are_no_work_for_each_reader)
 {
-    const struct kv_pending pending = { .longest = 800, .grown = 1000000 };
+    const struct kv_pending pending = { .longest = 704, .grown = 1000000, .element = 800 };
     const struct kv_argument arguments[] = { BYTES("jobs"), BYTES(""), BYTES("workers"),
                                              BYTES("me") };
     struct counting counting = { .fill = 0xa5 };

@@ -197,9 +197,11 @@ static uint64_t awaited_batch(const struct node_waiting *waiting, uint64_t numbe
 void node_count_command(struct node_waiting *waiting, size_t size, const struct kv_cost *cost)
 {
     if (waiting->batch_first == waiting->batch_last && waiting->commands == 0)
-        waiting->value_size_max = 0, waiting->takes_values = false;
+        waiting->value_size_max = waiting->element_size_max = 0, waiting->takes_values = false;
     if (waiting->value_size_max < cost->longest)
         waiting->value_size_max = cost->longest;
+    if (waiting->element_size_max < cost->element)
+        waiting->element_size_max = cost->element;
     waiting->takes_values |= cost->takes;
     waiting->grown += cost->grown > size ? cost->grown - size : 0;
     waiting->moved += cost->moved;
@@ -304,6 +306,7 @@ static struct kv_pending pending(const struct node *node)
         .longest = waiting->value_size_max,
         .takes = waiting->takes_values,
         .grown = grown,
+        .element = waiting->element_size_max,
     };
 }
 

@@ -58,7 +58,7 @@ struct node_waiting {
      * refers to a later batch. The last batch is open: it has no index yet. */
     struct node_batch batches[NODE_BATCHES_MAX];
     uint64_t batch_first, batch_last;          /* begin at 1 */
-    uint32_t value_size_max;                   /* the longest since the ring was empty */
+    uint32_t value_size_max, element_size_max; /* the longest since the ring was empty */
     bool takes_values;                         /* since then too: see struct kv_pending */
     uint64_t grown_before, moved_before;       /* sums over all of them */
     struct node_round rounds[NODE_ROUNDS_MAX]; /* a ring; the last round still collects reads */

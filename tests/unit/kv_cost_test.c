@@ -1,0 +1,234 @@
+/* A small call costs little, however large its collection is, and whatever else the store has. That
+ * costs are bounds of any call is in kv_twin_call_test.c. */
+#include <check.h>
+#include <inttypes.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "kv/draft.h"
+#include "kv/fields.h"
+#include "kv/job.h"
+#include "tests/unit/kv_counting_allocator.h"
+
+#define LENGTH_OF(array) ((int)(sizeof(array) / sizeof((array)[0])))
+#define LONG_SIZE 1000000u
+#define MEMBERS 20000u
+#define LITTLE 100000u /* far less than a long value, or all members */
+
+static const uint8_t hash_key[KV_HASH_KEY_SIZE] = "sixteen byte key";
+static struct counting counting;
+static struct kv_allocator allocator;
+static struct kv *kv;
+
+static void open_kv(void)
+{
+    counting = (struct counting){ .fill = 0xa5 };
+    allocator = counting_allocator(&counting);
+    kv = kv_new(&allocator, hash_key);
+}
+
+static void close_kv(void)
+{
+    kv_free(kv);
+    ck_assert_uint_eq(counting.blocks, 0);
+}
+
+/* -- Calls ------------------------------------------------------------------------------------- */
+
+/* Words are arguments. '' is an empty one, *5 has five bytes, =5 is a score, [5 the same as a bound,
+ * #5 a number of 8 bytes, @5 the id 5-0, and ^5 a bit field that adds 1 to byte 5 unless it is full. */
+struct said {
+    enum kv_opcode opcode;
+    const char *words;
+    int64_t numbers[2];
+    uint16_t options;
+};
+
+static struct kv_argument argument_of(const char *word, uint32_t size)
+{
+    static uint8_t bytes[LONG_SIZE];
+    const uint64_t number = strtoull(word + 1, NULL, 10);
+    const double score = (double)number;
+
+    memset(bytes, 0, KV_FIELD_SIZE);
+    switch (word[0]) {
+    case '\'':
+        return (struct kv_argument){ bytes, 0 };
+    case '*':
+        memset(bytes, 0xff, number);
+        return (struct kv_argument){ bytes, (uint32_t)number };
+    case '=':
+    case '[':
+        memcpy(bytes, &score, 8);
+        return (struct kv_argument){ bytes, word[0] == '=' ? 8 : 9 };
+    case '#':
+    case '@':
+        bytes_store(bytes, 8, number);
+        return (struct kv_argument){ bytes, word[0] == '#' ? 8 : 16 };
+    case '^':
+        kv_field_encode(&(struct kv_field){ .action = KV_FIELD_ADD,
+                                            .overflow = KV_FIELD_FAIL,
+                                            .bits = 8,
+                                            .offset = 8 * number,
+                                            .number = 1 },
+                        bytes);
+        return (struct kv_argument){ bytes, KV_FIELD_SIZE };
+    default:
+        return (struct kv_argument){ (const uint8_t *)word, size };
+    }
+}
+
+/* Valid until the next one is made. */
+static struct kv_call make(const struct said *said)
+{
+    static uint8_t bytes[2 * LONG_SIZE];
+    struct kv_call call = { .opcode = said->opcode,
+                            .options = said->options,
+                            .value_max = 2 * LONG_SIZE,
+                            .numbers = { said->numbers[0], said->numbers[1] },
+                            .arguments = bytes };
+
+    for (const char *word = said->words; *word != '\0'; call.count++) {
+        const uint32_t size = (uint32_t)strcspn(word, " ");
+        const struct kv_argument argument = argument_of(word, size);
+        call.arguments_size += kv_argument_encode(&argument, bytes + call.arguments_size);
+        word += size + (word[size] == ' ');
+    }
+    if (!kv_call_is_proper(&call))
+        ck_abort_msg("%s is not proper", said->words);
+    return call;
+}
+
+struct heard {
+    uint64_t size;
+    struct kv_answer first;
+};
+
+static void hear(void *context, const struct kv_answer *answer)
+{
+    struct heard *heard = (struct heard *)context;
+
+    if (heard->size == 0)
+        heard->first = *answer;
+    heard->size += JOB_ANSWER_BYTES + answer->size;
+}
+
+static struct heard run(const struct said *said)
+{
+    const struct kv_call call = make(said);
+    struct heard heard = { 0 };
+
+    kv_call(kv, &call, &(struct kv_listener){ hear, &heard });
+    return heard;
+}
+
+#define SAID(opcode_, ...) (&(struct said){ .opcode = KV_CALL_##opcode_, .words = __VA_ARGS__ })
+#define RUN(...) run(SAID(__VA_ARGS__))
+#define ROW(opcode_, ...) \
+    { \
+        .opcode = KV_CALL_##opcode_, .words = __VA_ARGS__ \
+    }
+
+/* Carries out both calls, and returns what the second was to cost while the first was under way.
+ * `first` may be NULL. */
+static struct kv_cost run_after(const struct said *first, const struct said *said)
+{
+    struct kv_cost cost = { 0 };
+    struct kv_call call;
+
+    if (first != NULL) {
+        call = make(first);
+        kv_call_cost(kv, &call, NULL, &cost);
+    }
+    const struct kv_pending pending = {
+        .longest = cost.longest,
+        .grown = cost.grown,
+        .element = cost.element,
+    };
+    call = make(said);
+    kv_call_cost(kv, &call, &pending, &cost);
+    if (first != NULL)
+        (void)run(first);
+    const struct heard heard = run(said);
+    ck_assert_msg(heard.first.type != KV_ANSWER_ERROR, "%s fails", said->words);
+    ck_assert_msg(heard.size <= cost.told, "%s tells more than %" PRIu64, said->words, cost.told);
+    return cost;
+}
+
+static void check_little(const struct said *first, const struct said *said)
+{
+    const struct kv_cost cost = run_after(first, said);
+
+    ck_assert_msg(cost.told < LITTLE && cost.moved < LONG_SIZE && cost.grown < LITTLE,
+                  "opcode %d, %s: tells %" PRIu64 ", moves %" PRIu64 ", adds %" PRIu64,
+                  said->opcode, said->words, cost.told, cost.moved, cost.grown);
+}
+
+/* The list l, the set s, the sorted set z and the hash h, of m0, m1 and so on. */
+static void fill(void)
+{
+    char words[64];
+
+    for (uint32_t i = 0; i < MEMBERS; i++) {
+        (void)snprintf(words, sizeof words, "l m%u", i);
+        RUN(LPUSH, words, .options = KV_AT_RIGHT);
+        words[0] = 's';
+        RUN(SADD, words);
+        (void)snprintf(words, sizeof words, "z =%u m%u", i, i);
+        RUN(ZADD, words);
+        (void)snprintf(words, sizeof words, "h m%u v", i);
+        RUN(HSET, words);
+    }
+}
+
+/* -- Long values elsewhere --------------------------------------------------------------------- */
+
+static const struct said at_places[] = {
+    ROW(LPOP, "l"),
+    ROW(LPOP, "l", { 0, 100 }, KV_TO_GIVEN | KV_AT_RIGHT),
+    ROW(LMPOP, "none l", { 0, 100 }, KV_TO_GIVEN),
+    ROW(LMOVE, "l l", .options = KV_AT_RIGHT),
+    ROW(LINDEX, "l", { -2 }),
+    ROW(LRANGE, "l", { 0, 99 }),
+    ROW(ZPOP, "z", { 0, 100 }, KV_TO_GIVEN),
+    ROW(HMGET, "h m1 m2"),
+};
+
+static const struct said by_chance[] = {
+    ROW(SPOP, "s", { 7, 100 }, KV_TO_GIVEN),
+    ROW(SRANDMEMBER, "s", { 7, -100 }, KV_TO_GIVEN),
+    ROW(HRANDFIELD, "h", { 7, 50 }, KV_TO_GIVEN | KV_WITH_VALUES),
+};
+
+START_TEST(a_long_string_is_no_element)
+{
+    const struct said *set = SAID(SET, "long *1000000");
+
+    fill();
+    (void)run(set);
+    for (int i = 0; i < LENGTH_OF(at_places); i++)
+        check_little(NULL, &at_places[i]);
+    for (int i = 0; i < LENGTH_OF(by_chance); i++)
+        check_little(NULL, &by_chance[i]);
+    check_little(set, SAID(LPOP, "l", { 0, 100 }, KV_TO_GIVEN));
+    check_little(set, SAID(HMGET, "h m1 m2"));
+    check_little(SAID(LPUSH, "l *1000000"), SAID(GET_MANY, "a b"));
+}
+END_TEST
+
+int main(void)
+{
+    TCase *tc = tcase_create("cost");
+    tcase_set_timeout(tc, 60);
+    tcase_add_checked_fixture(tc, open_kv, close_kv);
+    tcase_add_test(tc, a_long_string_is_no_element);
+
+    Suite *suite = suite_create("kv_cost");
+    suite_add_tcase(suite, tc);
+    SRunner *runner = srunner_create(suite);
+    srunner_run_all(runner, CK_ENV);
+    int failed = srunner_ntests_failed(runner);
+    srunner_free(runner);
+    return failed == 0 ? EXIT_SUCCESS : EXIT_FAILURE;
+}
