@@ -16,6 +16,10 @@
 #define SEARCH_WORK 256u
 /* The work to look for a member in another set. */
 #define MEMBER_WORK 64u
+/* The size of an answer with an element, besides its bytes: a pair, a name, a value. */
+#define ELEMENT_TOLD (3 * JOB_ANSWER_BYTES)
+/* If no answer with some elements is longer than this, their collection is not looked up. */
+#define SMALL_TOLD 1024u
 /* The work of KV_CALL_COMMON, and the size of its answer: up to 512 matches with 8 answers each
  * (kv/common.c). */
 #define COMMON_WORK (1u << 20)
@@ -293,21 +297,47 @@ void cost_swap(const struct estimate *estimate)
 
 /* A collection as it is now. */
 struct measured {
-    uint64_t count;
+    uint64_t count, bytes;
     uint64_t told; /* an answer with all elements */
 };
 
+static void open_key(const struct estimate *estimate, const struct kv_argument *key,
+                     struct opened *opened)
+{
+    job_open_key(estimate->kv, &(struct job){ .call = estimate->call }, key, opened);
+}
+
+static struct measured measure_opened(const struct opened *opened)
+{
+    const uint64_t count = collection_count(&opened->elements);
+    const uint64_t bytes = collection_bytes(&opened->elements);
+
+    return (struct measured){ count, bytes, bytes + ELEMENT_TOLD * count };
+}
+
 static struct measured measure(const struct estimate *estimate, const struct kv_argument *key)
 {
-    const struct job job = { .call = estimate->call };
     struct opened opened;
 
-    job_open_key(estimate->kv, &job, key, &opened);
-    const uint64_t count = collection_count(&opened.elements);
-    return (struct measured){
-        .count = count,
-        .told = collection_bytes(&opened.elements) + 3 * JOB_ANSWER_BYTES * count,
-    };
+    open_key(estimate, key, &opened);
+    return measure_opened(&opened);
+}
+
+/* Whether no write under way moves elements to other places. */
+static bool places_stay(const struct estimate *estimate)
+{
+    return estimate->pending.longest == 0;
+}
+
+static uint64_t size_at(const struct opened *opened, struct range range)
+{
+    return collection_bytes_before(&opened->elements, (uint32_t)(range.from + range.size)) -
+           collection_bytes_before(&opened->elements, (uint32_t)range.from);
+}
+
+static uint64_t told_at(const struct opened *opened, struct range range)
+{
+    return size_at(opened, range) + ELEMENT_TOLD * range.size;
 }
 
 /* The longest element that any collection may have when the call is carried out. */
@@ -316,16 +346,31 @@ static uint64_t longest_of_all(const struct estimate *estimate)
     return larger(estimate->kv->store->element_size_max, estimate->pending.element);
 }
 
+/* The size of `count` different elements, whichever they are by then. */
+static uint64_t size_of_any(const struct estimate *estimate, const struct measured *now,
+                            uint64_t count)
+{
+    count = smaller(count, UINT32_MAX);
+    const uint64_t old = smaller(count * estimate->kv->store->element_size_max, now->bytes);
+    return smaller(count * longest_of_all(estimate), old + estimate->pending.grown);
+}
+
+static uint64_t told_by_any(const struct estimate *estimate, const struct measured *now,
+                            uint64_t count)
+{
+    return smaller(size_of_any(estimate, now, count) + ELEMENT_TOLD * smaller(count, UINT32_MAX),
+                   now->told + estimate->pending.grown);
+}
+
 /* An entry ends before this anyway. So no command is refused because it changes many elements. */
 #define CHANGES_WORK_MAX (4u << 20)
 
 uint64_t cost_changes(const struct estimate *estimate, uint64_t count)
 {
     const struct store *store = estimate->kv->store;
-    const struct job job = { .call = estimate->call };
     struct opened opened;
 
-    job_open_key(estimate->kv, &job, &estimate->key, &opened);
+    open_key(estimate, &estimate->key, &opened);
     estimate->cost->moved +=
         smaller(collection_change_work(&opened.elements, estimate->call->arguments_size, count),
                 CHANGES_WORK_MAX);
@@ -422,7 +467,6 @@ void cost_remove(const struct estimate *estimate)
 
 void cost_get_values(const struct estimate *estimate)
 {
-    const struct job job = { .call = estimate->call };
     const uint64_t copied = smaller(estimate->pending.longest, COLLECTION_PACKED_MAX);
     const uint64_t added = larger(estimate->pending.element, copied);
     uint64_t most = estimate->kv->store->element_size_max;
@@ -434,7 +478,7 @@ void cost_get_values(const struct estimate *estimate)
     const bool are_long = most > added && most > SMALL_VALUE;
     tells(estimate, 0); /* the array's header */
     if (are_long)
-        job_open_key(estimate->kv, &job, &estimate->key, &hash);
+        open_key(estimate, &estimate->key, &hash);
     while (kv_call_next(estimate->call, &at, &name)) {
         if (are_long)
             most = collection_get(&hash.elements, &name, &found) ? found.value.size : 0;
@@ -450,20 +494,34 @@ void cost_all(const struct estimate *estimate)
     tells(estimate, told);
 }
 
-/* The second number says how many elements, if it is given; negative: with repetitions. */
+/* The second number says how many elements, if it is given; negative: with repetitions. Those of a
+ * list, and those that are popped from a sorted set, are at an end. */
 void cost_some(const struct estimate *estimate)
 {
-    const struct measured now = measure(estimate, &estimate->key);
-    const int64_t wanted = job_wanted(estimate->call);
-    const uint64_t longest = longest_of_all(estimate);
-    const uint64_t all = now.told + estimate->pending.grown;
-    const uint64_t most = now.count + estimate->pending.grown;
-    const uint64_t count = wanted < 0 ? 0 - (uint64_t)wanted : smaller((uint64_t)wanted, most);
-    const uint64_t told =
-        smaller(count, UINT32_MAX) * 2 * (smaller(longest, all) + JOB_ANSWER_BYTES);
+    const struct kv_call *call = estimate->call;
+    const int64_t wanted = job_wanted(call);
+    uint64_t count = smaller(wanted < 0 ? 0 - (uint64_t)wanted : (uint64_t)wanted, UINT32_MAX);
+    uint64_t told = count * (longest_of_all(estimate) + ELEMENT_TOLD);
+    struct opened opened;
 
-    estimate->cost->moved += smaller(count, UINT32_MAX) * JOB_KEY_WORK;
-    tells(estimate, wanted < 0 ? told : smaller(told, all));
+    if (told > SMALL_TOLD) {
+        open_key(estimate, &estimate->key, &opened);
+        const struct measured now = measure_opened(&opened);
+        const bool is_at_end = kv_call_changes(call) && call->opcode != KV_CALL_SPOP;
+        if (wanted >= 0)
+            count = smaller(count, now.count + estimate->pending.grown);
+        if (wanted < 0) {
+            told = count * told_by_any(estimate, &now, 1);
+        } else if (is_at_end && places_stay(estimate)) {
+            const uint64_t size = smaller(count, now.count);
+            const uint64_t from = (call->options & KV_AT_RIGHT) != 0 ? now.count - size : 0;
+            told = told_at(&opened, (struct range){ from, size });
+        } else {
+            told = told_by_any(estimate, &now, count);
+        }
+    }
+    estimate->cost->moved += count * JOB_KEY_WORK;
+    tells(estimate, told);
 }
 
 void cost_pop(const struct estimate *estimate)
@@ -473,13 +531,19 @@ void cost_pop(const struct estimate *estimate)
     cost_some(estimate);
 }
 
-/* The longest element that the list may have. */
-static uint64_t longest_element(const struct estimate *estimate, const struct kv_argument *key)
+/* The size of the element of a list at this place; negative: from the end. */
+static uint64_t size_of_one(const struct estimate *estimate, int64_t place)
 {
-    const uint64_t longest = longest_of_all(estimate);
-    return longest <= SMALL_VALUE
-               ? longest
-               : smaller(longest, measure(estimate, key).told + estimate->pending.grown);
+    struct opened list;
+
+    if (longest_of_all(estimate) <= SMALL_TOLD)
+        return longest_of_all(estimate);
+    open_key(estimate, &estimate->key, &list);
+    const struct measured now = measure_opened(&list);
+    const uint64_t at = (uint64_t)place + (place < 0 ? now.count : 0);
+    if (!places_stay(estimate))
+        return size_of_any(estimate, &now, 1);
+    return at < now.count ? size_at(&list, (struct range){ at, 1 }) : 0;
 }
 
 /* How many elements a range can have, whatever the length of the list is by then. */
@@ -496,40 +560,38 @@ static uint64_t range_max(const struct kv_call *call, uint64_t count)
     return to < from ? 0 : (uint64_t)(to - from) + 1;
 }
 
+/* The size of an answer with the call's range of this key. */
+static uint64_t told_by_range(const struct estimate *estimate, const struct kv_argument *key)
+{
+    const struct kv_call *call = estimate->call;
+    struct opened opened;
+
+    open_key(estimate, key, &opened);
+    const struct measured now = measure_opened(&opened);
+    if (!places_stay(estimate))
+        return told_by_any(estimate, &now, range_max(call, now.count + estimate->pending.grown));
+    return told_at(&opened, opened.elements.type == KV_TYPE_SORTED_SET
+                                ? job_members(&(struct job){ .call = call }, &opened.elements)
+                                : job_places(call, (uint32_t)now.count));
+}
+
 void cost_range(const struct estimate *estimate)
 {
-    const struct job job = { .call = estimate->call };
-    const struct kv_pending *pending = &estimate->pending;
-    struct opened list;
-    uint64_t told;
+    const uint64_t told = told_by_range(estimate, &estimate->key);
 
-    job_open_key(estimate->kv, &job, &estimate->key, &list);
-    const uint32_t count = collection_count(&list.elements);
-    const bool is_sorted = list.elements.type == KV_TYPE_SORTED_SET;
-    if (pending->longest == 0) {
-        const struct range range =
-            is_sorted ? job_members(&job, &list.elements) : job_places(estimate->call, count);
-        const uint32_t from = (uint32_t)range.from, to = (uint32_t)(range.from + range.size);
-        told = 3 * range.size * JOB_ANSWER_BYTES + collection_bytes_before(&list.elements, to) -
-               collection_bytes_before(&list.elements, from);
-    } else {
-        const uint64_t all = measure(estimate, &estimate->key).told + pending->grown;
-        const uint64_t most = range_max(estimate->call, count + pending->grown);
-        told = smaller(all, smaller(most, UINT32_MAX) *
-                                (longest_element(estimate, &estimate->key) + 3 * JOB_ANSWER_BYTES));
-    }
     estimate->cost->moved += told;
     tells(estimate, told);
 }
 
 void cost_one(const struct estimate *estimate)
 {
-    tells(estimate, longest_element(estimate, &estimate->key));
+    tells(estimate, size_of_one(estimate, estimate->call->numbers[0]));
 }
 
 void cost_move_one(const struct estimate *estimate)
 {
-    const uint64_t size = longest_element(estimate, &estimate->key);
+    const uint64_t size =
+        size_of_one(estimate, (estimate->call->options & KV_AT_RIGHT) != 0 ? -1 : 0);
 
     cost_put(estimate);
     estimate->cost->moved += 2 * size;

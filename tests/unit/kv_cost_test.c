@@ -217,12 +217,40 @@ START_TEST(a_long_string_is_no_element)
 }
 END_TEST
 
+START_TEST(elements_at_known_places_cost_their_own_size)
+{
+    fill();
+    RUN(LPUSH, "other *1000000");
+    for (int i = 0; i < LENGTH_OF(at_places); i++)
+        check_little(NULL, &at_places[i]);
+}
+END_TEST
+
+/* The second element is long. */
+static const struct said reaching[] = {
+    ROW(LPOP, "l"),
+    ROW(LPOP, "l", { 0, 2 }, KV_TO_GIVEN),
+    ROW(LMOVE, "l m"),
+    ROW(LINDEX, "l"),
+    ROW(LRANGE, "l", { 0, 0 }),
+};
+
+START_TEST(a_pop_under_way_may_bring_a_long_element_to_the_end)
+{
+    RUN(LPUSH, "l c *1000000 a");
+    ck_assert_uint_gt(run_after(SAID(LPOP, "l"), &reaching[_i]).told, LONG_SIZE);
+}
+END_TEST
+
 int main(void)
 {
     TCase *tc = tcase_create("cost");
     tcase_set_timeout(tc, 60);
     tcase_add_checked_fixture(tc, open_kv, close_kv);
     tcase_add_test(tc, a_long_string_is_no_element);
+    tcase_add_test(tc, elements_at_known_places_cost_their_own_size);
+    tcase_add_loop_test(tc, a_pop_under_way_may_bring_a_long_element_to_the_end, 0,
+                        LENGTH_OF(reaching));
 
     Suite *suite = suite_create("kv_cost");
     suite_add_tcase(suite, tc);
