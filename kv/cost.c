@@ -554,25 +554,34 @@ static uint64_t range_max(const struct kv_call *call, uint64_t count)
     if (job_value_type(call) == KV_TYPE_SORTED_SET && (call->options & (KV_BY_SCORE | KV_BY_NAME)))
         return to < 0 ? count : smaller((uint64_t)to, count);
     if (from >= 0 && to < 0)
-        return count;
+        return count - smaller((uint64_t)from, count);
     if (from < 0 && to >= 0)
         return smaller((uint64_t)to + 1, 0 - (uint64_t)from);
     return to < from ? 0 : (uint64_t)(to - from) + 1;
 }
 
-/* The size of an answer with the call's range of this key. */
+/* The size of an answer with the call's range of this key. Writes under way shift ranks. But a member
+ * gets between two scores only by a write that names it: twice its growth covers the answer. */
 static uint64_t told_by_range(const struct estimate *estimate, const struct kv_argument *key)
 {
-    const struct kv_call *call = estimate->call;
+    const uint64_t grown = estimate->pending.grown;
+    struct kv_call call = *estimate->call;
+    const struct job job = { .call = &call };
     struct opened opened;
 
     open_key(estimate, key, &opened);
     const struct measured now = measure_opened(&opened);
-    if (!places_stay(estimate))
-        return told_by_any(estimate, &now, range_max(call, now.count + estimate->pending.grown));
-    return told_at(&opened, opened.elements.type == KV_TYPE_SORTED_SET
-                                ? job_members(&(struct job){ .call = call }, &opened.elements)
-                                : job_places(call, (uint32_t)now.count));
+    const bool is_sorted = opened.elements.type == KV_TYPE_SORTED_SET;
+    if (places_stay(estimate))
+        return told_at(&opened, is_sorted ? job_members(&job, &opened.elements)
+                                          : job_places(&call, (uint32_t)now.count));
+    const uint64_t count = now.count + grown / COLLECTION_ELEMENT_BYTES;
+    const uint64_t told = told_by_any(estimate, &now, range_max(&call, count));
+    if (told <= SMALL_TOLD || !is_sorted || !job_has(&job, KV_BY_SCORE))
+        return told;
+    call.numbers[0] = 0; /* without its limit */
+    call.numbers[1] = -1;
+    return smaller(told, told_at(&opened, job_members(&job, &opened.elements)) + 2 * grown);
 }
 
 void cost_range(const struct estimate *estimate)
@@ -640,12 +649,10 @@ void cost_find_equal(const struct estimate *estimate)
 
 void cost_store_range(const struct estimate *estimate)
 {
-    struct estimate of = *estimate;
+    const uint64_t told = told_by_range(estimate, &estimate->second);
 
-    of.key = estimate->second;
-    const uint64_t all = measure(&of, &of.key).told + estimate->pending.grown;
-    estimate->cost->moved += all;
-    estimate->cost->grown = all + estimate->key.size + ITEM_BYTES;
+    estimate->cost->moved += told;
+    estimate->cost->grown = told + estimate->key.size + ITEM_BYTES;
     leaves(estimate, COLLECTION_PACKED_MAX);
     tells(estimate, 0);
 }

@@ -242,6 +242,33 @@ START_TEST(a_pop_under_way_may_bring_a_long_element_to_the_end)
 }
 END_TEST
 
+/* -- Parts of large collections ---------------------------------------------------------------- */
+
+/* Each alone, and after a write. */
+static void check_all_little(const struct said *rows, int count)
+{
+    for (int i = 0; i < count; i++) {
+        check_little(NULL, &rows[i]);
+        check_little(SAID(ZADD, "z =6 new"), &rows[i]);
+    }
+}
+
+static const struct said ranges[] = {
+    ROW(ZRANGESTORE, "d z '' ''", { 0, 9 }),
+    ROW(ZRANGESTORE, "d z [5 [7", { 0, -1 }, KV_BY_SCORE),
+    ROW(ZRANGE, "z [5 [7", { 0, -1 }, KV_BY_SCORE | KV_WITH_VALUES),
+    ROW(LRANGE, "l", { MEMBERS - 10, -1 }),
+};
+
+START_TEST(a_range_costs_what_it_has)
+{
+    fill();
+    check_all_little(ranges, LENGTH_OF(ranges));
+    RUN(ZADD, "z =7 *1000000"); /* it comes within the limit when the one before it goes */
+    (void)run_after(SAID(ZREM, "z m7"), SAID(ZRANGE, "z [7 [8", { 0, 1 }, KV_BY_SCORE));
+}
+END_TEST
+
 int main(void)
 {
     TCase *tc = tcase_create("cost");
@@ -251,6 +278,7 @@ int main(void)
     tcase_add_test(tc, elements_at_known_places_cost_their_own_size);
     tcase_add_loop_test(tc, a_pop_under_way_may_bring_a_long_element_to_the_end, 0,
                         LENGTH_OF(reaching));
+    tcase_add_test(tc, a_range_costs_what_it_has);
 
     Suite *suite = suite_create("kv_cost");
     suite_add_tcase(suite, tc);
