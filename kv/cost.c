@@ -669,18 +669,19 @@ void cost_scan_elements(const struct estimate *estimate)
     tells(estimate, told + 3 * JOB_ANSWER_BYTES); /* two arrays, and the cursor's digits */
 }
 
-/* Unless they are united, each member of one set is looked for in the others. With weights, the
- * arguments are pairs. */
-void cost_combine_sets(const struct estimate *estimate)
+/* The sets that a call combines. With weights, the arguments are pairs. */
+struct combined {
+    uint64_t count;
+    struct measured sum, first, smallest; /* by count */
+    uint64_t told_min, bytes_max;
+};
+
+static struct combined measure_sets(const struct estimate *estimate, bool stores)
 {
     const struct kv_call *call = estimate->call;
-    const bool stores = call->opcode == KV_CALL_SSTORE || call->opcode == KV_CALL_ZSTORE;
-    const bool counts = call->opcode == KV_CALL_SINTERCARD || call->opcode == KV_CALL_ZINTERCARD;
     const uint32_t group =
         call->opcode == KV_CALL_ZSTORE || call->opcode == KV_CALL_ZCOMBINE ? 2 : 1;
-    const int64_t how = counts ? KV_SETS_INTERSECT : call->numbers[0];
-    const uint64_t grown = estimate->pending.grown;
-    uint64_t all = 0, first = 0, members = 0, looks = 0;
+    struct combined sets = { .smallest.count = UINT64_MAX, .told_min = UINT64_MAX };
     struct kv_argument key;
     size_t at = 0;
 
@@ -688,18 +689,42 @@ void cost_combine_sets(const struct estimate *estimate)
         if (i % group != 0 || (stores && i == 0))
             continue;
         const struct measured set = measure(estimate, &key);
-        const uint64_t count = set.count + grown / COLLECTION_ELEMENT_BYTES;
-        const bool is_first = i == (stores ? group : 0);
-        all += set.told + grown;
-        first = is_first ? all : first;
-        if (is_first || how == KV_SETS_UNITE)
-            members += count;
-        else if (how == KV_SETS_INTERSECT)
-            members = smaller(members, count);
-        looks += !is_first && how != KV_SETS_UNITE;
+        if (sets.count++ == 0)
+            sets.first = set;
+        if (set.count < sets.smallest.count)
+            sets.smallest = set;
+        sets.sum.count += set.count;
+        sets.sum.told += set.told;
+        sets.told_min = smaller(sets.told_min, set.told);
+        sets.bytes_max = larger(sets.bytes_max, set.bytes);
     }
-    const uint64_t result = how == KV_SETS_UNITE ? all : first;
-    estimate->cost->moved += all + members * (looks + 1) * MEMBER_WORK;
+    return sets;
+}
+
+/* Unless they are united, each member of one set is looked for in the others: of the first for a
+ * difference, of the smallest for an intersection. After writes under way that may be any. */
+void cost_combine_sets(const struct estimate *estimate)
+{
+    const struct kv_call *call = estimate->call;
+    const bool stores = call->opcode == KV_CALL_SSTORE || call->opcode == KV_CALL_ZSTORE;
+    const bool counts = call->opcode == KV_CALL_SINTERCARD || call->opcode == KV_CALL_ZINTERCARD;
+    const int64_t how = counts ? KV_SETS_INTERSECT : call->numbers[0];
+    const uint64_t grown = estimate->pending.grown, added = grown / COLLECTION_ELEMENT_BYTES;
+    const struct combined sets = measure_sets(estimate, stores);
+    const uint64_t all = sets.sum.told + sets.count * grown;
+    uint64_t work = all + (sets.sum.count + sets.count * added) * MEMBER_WORK, result = all;
+
+    if (how != KV_SETS_UNITE) {
+        const struct measured *one = how == KV_SETS_INTERSECT ? &sets.smallest : &sets.first;
+        const struct measured any = { .bytes = sets.bytes_max };
+        const uint64_t members = one->count + added;
+        uint64_t visited = one->told + grown;
+        if (how == KV_SETS_INTERSECT && !places_stay(estimate))
+            visited = size_of_any(estimate, &any, members) + members * ELEMENT_TOLD;
+        work = smaller(all, sets.count * visited) + sets.count * members * MEMBER_WORK;
+        result = (how == KV_SETS_INTERSECT ? sets.told_min : one->told) + grown;
+    }
+    estimate->cost->moved += work;
     estimate->cost->grown = stores ? result + estimate->key.size + ITEM_BYTES : 0;
     leaves(estimate, stores ? COLLECTION_PACKED_MAX : 0);
     tells(estimate, stores || counts ? 0 : result);

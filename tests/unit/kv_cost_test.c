@@ -269,6 +269,22 @@ START_TEST(a_range_costs_what_it_has)
 }
 END_TEST
 
+static const struct said with_few[] = {
+    ROW(SCOMBINE, "s few", { KV_SETS_INTERSECT }),
+    ROW(SCOMBINE, "few s", { KV_SETS_SUBTRACT }),
+    ROW(SSTORE, "d s few", { KV_SETS_INTERSECT }),
+    ROW(ZSTORE, "d '' z =1 few =1", { KV_SETS_INTERSECT }),
+    ROW(SINTERCARD, "s few"),
+};
+
+START_TEST(an_intersection_costs_what_its_smallest_set_has)
+{
+    fill();
+    RUN(SADD, "few m1 x");
+    check_all_little(with_few, LENGTH_OF(with_few));
+}
+END_TEST
+
 int main(void)
 {
     TCase *tc = tcase_create("cost");
@@ -279,6 +295,7 @@ int main(void)
     tcase_add_loop_test(tc, a_pop_under_way_may_bring_a_long_element_to_the_end, 0,
                         LENGTH_OF(reaching));
     tcase_add_test(tc, a_range_costs_what_it_has);
+    tcase_add_test(tc, an_intersection_costs_what_its_smallest_set_has);
 
     Suite *suite = suite_create("kv_cost");
     suite_add_tcase(suite, tc);
