@@ -499,6 +499,7 @@ enum kv_error {
     KV_GROUP_EXISTS,
     KV_NO_STREAM,  /* KV_CALL_XGROUP */
     KV_IS_CHANGES, /* the stream of changes (kv/changes.h): only some calls read it */
+    KV_TOO_MUCH,   /* a search has reached JOB_SEARCH_WORK_MAX: nothing has changed */
     KV_ERROR_COUNT
 };
 
@@ -636,6 +637,7 @@ struct kv_pending {
     bool takes;
     uint64_t grown;
     uint32_t element; /* the longest that they add to a collection */
+    bool is_exact;    /* the call will find the store as it is now, as in a draft */
 };
 /* Upper bounds for the cost of a call, to be checked before it enters the log. `pending` NULL: no
  * write is under way. The bounds of several calls can be added up (kv/cost.c). */

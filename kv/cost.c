@@ -621,29 +621,41 @@ void cost_pop_any(const struct estimate *estimate)
     }
 }
 
-static void looks_at_all(const struct estimate *estimate)
+/* Other clients may take the element first, so only a draft knows where a search ends. Returns how
+ * many elements it may look at. */
+static uint64_t searches_list(const struct estimate *estimate)
 {
-    estimate->cost->moved += measure(estimate, &estimate->key).told + estimate->pending.grown;
+    struct opened list;
+
+    open_key(estimate, &estimate->key, &list);
+    const struct measured now = measure_opened(&list);
+    const uint64_t count = smaller(job_search_max(estimate->call),
+                                   now.count + estimate->pending.grown / COLLECTION_ELEMENT_BYTES);
+    const uint64_t work =
+        estimate->pending.is_exact
+            ? job_search_work(&(struct job){ .call = estimate->call }, &list.elements)
+            : size_of_any(estimate, &now, count) + count * JOB_ELEMENT_WORK;
+    estimate->cost->moved += smaller(work, JOB_SEARCH_WORK_MAX);
+    return smaller(count, JOB_SEARCH_WORK_MAX / JOB_ELEMENT_WORK);
 }
 
 void cost_insert(const struct estimate *estimate)
 {
-    looks_at_all(estimate);
+    (void)searches_list(estimate);
     cost_put(estimate);
 }
 
 void cost_remove_equal(const struct estimate *estimate)
 {
-    looks_at_all(estimate);
+    (void)searches_list(estimate);
     cost_remove(estimate);
 }
 
 void cost_find_equal(const struct estimate *estimate)
 {
-    const uint64_t count = measure(estimate, &estimate->key).count + estimate->pending.grown;
+    const uint64_t count = searches_list(estimate);
     const uint64_t wanted = (uint64_t)job_wanted(estimate->call);
 
-    looks_at_all(estimate);
     tells(estimate, (wanted == 0 ? count : smaller(wanted, count)) * JOB_ANSWER_BYTES);
 }
 

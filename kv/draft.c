@@ -144,7 +144,7 @@ void kv_draft_cost(struct kv_draft *draft, const struct kv_call *call, struct kv
     if (is_about_all(call))
         *cost = (struct kv_cost){ .moved = SEARCH_WORK };
     else
-        kv_call_cost(draft->own, call, NULL, cost);
+        kv_call_cost(draft->own, call, &(struct kv_pending){ .is_exact = true }, cost);
 }
 
 static void clear(struct kv_draft *draft, const struct kv_call *call,

@@ -52,7 +52,7 @@ job_cost cost_all, cost_some, cost_pop, cost_scan_elements, cost_combine_sets;
 job_cost cost_one, cost_move_one; /* element of a list */
 job_cost cost_store_range;
 job_cost cost_range, cost_pop_any;                        /* elements of a list */
-job_cost cost_insert, cost_remove_equal, cost_find_equal; /* looks at all elements */
+job_cost cost_insert, cost_remove_equal, cost_find_equal; /* searches a list */
 job_cost cost_add_entry, cost_change_group;
 /* Counts the change of `count` elements. Their pages are copied if others hold them. A save does,
  * and each node saves its store when it likes: so that work always counts, and memory only if it is
@@ -262,6 +262,16 @@ struct range job_places(const struct kv_call *call, uint32_t count);
 
 /* The same in a sorted set, also between two scores or names (kv/sorted_sets.c). */
 struct range job_members(const struct job *job, const struct collection *set);
+/* A search among elements may end at the first or the last, so it is not refused beforehand. It
+ * counts its work, and answers KV_TOO_MUCH beyond this. In a list, the work for an element is its size
+ * and JOB_ELEMENT_WORK. These numbers are part of what a log means. */
+#define JOB_SEARCH_WORK_MAX (48u << 20)
+#define JOB_ELEMENT_WORK 32u
+/* Of LINSERT, LREM and LPOS: how many elements it looks at, at most; and its work in this list, which
+ * takes a search to find out. */
+uint64_t job_search_max(const struct kv_call *call);
+uint64_t job_search_work(const struct job *job, const struct collection *list);
+
 /* Whether an argument begins with a score; and that. */
 bool job_is_score(const struct kv_argument *argument);
 double job_read_score(const struct kv_argument *argument);

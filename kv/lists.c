@@ -240,109 +240,169 @@ static uint32_t find_next(struct walk *walk, const struct kv_argument *wanted)
     return NO_PLACE;
 }
 
+uint64_t job_search_max(const struct kv_call *call)
+{
+    struct kv_argument arguments[3]; /* key, element, how many to look at */
+
+    if (call->opcode != KV_CALL_LPOS || call->count < 3)
+        return UINT32_MAX;
+    job_arguments(&(struct job){ .call = call }, arguments, 3);
+    const uint64_t most = bytes_load(arguments[2].bytes, 8);
+    return most > 0 && most < UINT32_MAX ? most : UINT32_MAX;
+}
+
+/* The call's first number without its sign, which says from which end it searches. */
+static uint64_t magnitude(const struct kv_call *call)
+{
+    return call->numbers[0] < 0 ? 0 - (uint64_t)call->numbers[0] : (uint64_t)call->numbers[0];
+}
+
+/* After how many matches the call has enough. */
+static uint64_t matches_max(const struct kv_call *call)
+{
+    if (call->opcode == KV_CALL_LINSERT)
+        return 1;
+    if (call->opcode == KV_CALL_LREM)
+        return call->numbers[0] == 0 ? UINT64_MAX : magnitude(call);
+    return job_wanted(call) == 0 ? UINT64_MAX : magnitude(call) - 1 + (uint64_t)job_wanted(call);
+}
+
+/* The elements that are equal to the call's second argument, as far as it searches. */
+struct matches {
+    struct kv_argument wanted;
+    uint32_t count;
+    uint32_t runs;     /* of such as stand together */
+    uint32_t from, to; /* the places that enclose them */
+    uint64_t work;     /* of the whole call */
+};
+
+static struct matches find_matches(const struct job *job, const struct collection *list)
+{
+    const bool is_backwards = job->call->numbers[0] < 0;
+    const uint64_t most = matches_max(job->call), seen_max = job_search_max(job->call);
+    const uint32_t count = collection_count(list);
+    const uint32_t seen = seen_max < count ? (uint32_t)seen_max : count;
+    struct kv_argument arguments[2]; /* key, element */
+    struct element element;
+    struct walk walk;
+
+    job_arguments(job, arguments, 2);
+    struct matches found = { .wanted = arguments[1] };
+    bool is_in_run = false;
+    collection_walk(&walk, list, is_backwards ? count - seen : 0, seen, is_backwards);
+    for (uint32_t i = 0; found.count < most && found.work <= JOB_SEARCH_WORK_MAX &&
+                         collection_next(&walk, &element);
+         i++) {
+        const uint32_t place = is_backwards ? count - 1 - i : i;
+        const bool is_equal = job_is_same(&element.name, &found.wanted);
+        found.work += JOB_ELEMENT_WORK + element.name.size;
+        found.runs += is_equal && !is_in_run;
+        is_in_run = is_equal;
+        if (!is_equal)
+            continue;
+        found.from = found.count == 0 || is_backwards ? place : found.from;
+        found.to = found.count == 0 || !is_backwards ? place + 1 : found.to;
+        found.count++;
+    }
+    return found;
+}
+
+uint64_t job_search_work(const struct job *job, const struct collection *list)
+{
+    return find_matches(job, list).work;
+}
+
+/* If the call is too much work, answers with an error. */
+static bool is_too_much(const struct job *job, const struct matches *found)
+{
+    if (found->work > JOB_SEARCH_WORK_MAX)
+        job_tell_error(job, KV_TOO_MUCH);
+    return found->work > JOB_SEARCH_WORK_MAX;
+}
+
 void job_insert_element(struct kv *kv, const struct job *job)
 {
     struct kv_argument arguments[3]; /* key, element to look for, new element */
     struct opened list;
-    struct walk walk;
 
     job_arguments(job, arguments, 3);
     if (job_is_too_long(job, arguments[2].size))
         return;
     job_open(kv, job, &list);
     const uint32_t count = collection_count(&list.elements);
-    collection_walk(&walk, &list.elements, 0, count, false);
-    const uint32_t place = find_next(&walk, &arguments[1]);
-    if (place == NO_PLACE) {
+    const struct matches found = find_matches(job, &list.elements);
+    if (is_too_much(job, &found))
+        return;
+    if (found.count == 0) {
         job_tell_number(job, count == 0 ? 0 : -1);
         return;
     }
-    insert(kv, &list, place + job_has(job, KV_AT_RIGHT), &arguments[2]);
+    insert(kv, &list, job_has(job, KV_AT_RIGHT) ? found.to : found.from, &arguments[2]);
     job_end_change(kv, &list);
     job_tell_number(job, (int64_t)count + 1);
 }
 
-/* How many of the next elements are equal to `wanted`, up to `most`. */
-static uint32_t count_next(struct walk *walk, const struct kv_argument *wanted, int64_t most)
+/* How many of the next elements are equal to `wanted`. */
+static uint32_t count_next(struct walk *walk, const struct kv_argument *wanted)
 {
     struct element element;
     uint32_t count = 0;
 
-    while (count < most && collection_next(walk, &element) && job_is_same(&element.name, wanted))
+    while (collection_next(walk, &element) && job_is_same(&element.name, wanted))
         count++;
     return count;
 }
 
-/* The number says how many: 0: all; negative: from the end on. Those that stand together are cut
- * out at once. */
+static void cut_runs(struct kv *kv, struct opened *list, const struct matches *found)
+{
+    uint32_t from = found->from, to = found->to;
+    struct walk walk;
+
+    for (uint32_t left = found->runs; left > 0; left--) {
+        collection_walk(&walk, &list->elements, from, to - from, false);
+        from = find_next(&walk, &found->wanted);
+        const uint32_t count = 1 + count_next(&walk, &found->wanted);
+        cut(kv, list, from, count);
+        to -= count;
+    }
+}
+
+/* The number says how many: 0: all; negative: from the end on. */
 void job_remove_equal(struct kv *kv, const struct job *job)
 {
-    const int64_t number = job->call->numbers[0];
-    const int64_t most = number == 0 ? INT64_MAX : number < 0 ? -number : number;
-    struct kv_argument arguments[2]; /* key, element */
     struct opened list;
-    struct walk walk;
-    int64_t removed = 0;
 
-    job_arguments(job, arguments, 2);
     job_open(kv, job, &list);
-    uint32_t from = 0, to = collection_count(&list.elements); /* where to look */
-    while (removed < most) {
-        collection_walk(&walk, &list.elements, from, to - from, number < 0);
-        uint32_t place = find_next(&walk, &arguments[1]);
-        if (place == NO_PLACE)
-            break;
-        const uint32_t count = 1 + count_next(&walk, &arguments[1], most - removed - 1);
-        place -= number < 0 ? count - 1 : 0;
-        cut(kv, &list, place, count);
-        removed += count;
-        from = number < 0 ? 0 : place;
-        to = number < 0 ? place : to - count;
-    }
+    const struct matches found = find_matches(job, &list.elements);
+    if (is_too_much(job, &found))
+        return;
+    cut_runs(kv, &list, &found);
     job_end_change(kv, &list);
-    job_tell_number(job, removed);
+    job_tell_number(job, found.count);
 }
 
 /* The call's numbers are the first match that is wanted, from the end on if it is negative, and how
- * many are, 0: all. A third argument says how many elements to look at. Returns the number of
- * matches. */
-static uint32_t visit_matches(const struct job *job, const struct collection *list, bool tells)
-{
-    const int64_t first = job->call->numbers[0];
-    const int64_t wanted = job_wanted(job->call);
-    const uint32_t count = collection_count(list);
-    struct kv_argument arguments[3] = { { NULL, 0 } }; /* key, element, how many to look at */
-    uint32_t seen = count, matches = 0;
-    struct walk walk;
-
-    job_arguments(job, arguments, job->call->count);
-    const uint64_t most = arguments[2].size > 0 ? bytes_load(arguments[2].bytes, 8) : 0;
-    if (most > 0 && most < count)
-        seen = (uint32_t)most;
-    collection_walk(&walk, list, first < 0 ? count - seen : 0, seen, first < 0);
-    for (int64_t i = 1; wanted == 0 || matches < wanted; i++) {
-        const uint32_t place = find_next(&walk, &arguments[1]);
-        if (place == NO_PLACE)
-            break;
-        if (i < (first < 0 ? -first : first))
-            continue;
-        matches++;
-        if (tells)
-            job_tell_number(job, place);
-    }
-    return matches;
-}
-
-/* An array starts with its length, so the matches are counted first. */
+ * many are, 0: all. An array starts with its length, so the matches are counted first. */
 void job_find_element(const struct kv *kv, const struct job *job)
 {
+    const uint64_t skipped = magnitude(job->call) - 1;
     struct opened list;
+    struct walk walk;
 
     job_open(kv, job, &list);
-    const uint32_t matches = visit_matches(job, &list.elements, false);
+    const struct matches found = find_matches(job, &list.elements);
+    if (is_too_much(job, &found))
+        return;
+    const uint32_t told = found.count > skipped ? found.count - (uint32_t)skipped : 0;
     if (job_has(job, KV_TO_GIVEN))
-        job_tell_array(job, matches);
-    else if (matches == 0)
+        job_tell_array(job, told);
+    else if (told == 0)
         job_tell(job, KV_ANSWER_NULL);
-    (void)visit_matches(job, &list.elements, true);
+    collection_walk(&walk, &list.elements, found.from, found.to - found.from,
+                    job->call->numbers[0] < 0);
+    for (uint32_t i = 0; told > 0 && i < found.count; i++) {
+        const uint32_t place = find_next(&walk, &found.wanted);
+        if (i >= skipped)
+            job_tell_number(job, place);
+    }
 }

@@ -285,6 +285,70 @@ START_TEST(an_intersection_costs_what_its_smallest_set_has)
 }
 END_TEST
 
+/* -- Searches ---------------------------------------------------------------------------------- */
+
+static struct kv_cost cost_in(struct kv_draft *draft, const struct said *said)
+{
+    const struct kv_call call = make(said);
+    struct kv_cost cost;
+
+    kv_draft_cost(draft, &call, &cost);
+    kv_draft_call(draft, &call, NULL);
+    return cost;
+}
+
+/* The list is too long to be searched to its other end. */
+static void fill_beyond_a_search(void)
+{
+    RUN(LPUSH, "l last");
+    for (uint32_t i = 0; i < 70; i++)
+        RUN(LPUSH, "l *1000000");
+    RUN(LPUSH, "l first");
+}
+
+static const struct said near_an_end[] = {
+    ROW(LPOS, "l last", { -1 }),
+    ROW(LINSERT, "l first new"),
+    ROW(LREM, "l first", { 1 }),
+    ROW(LREM, "l last", { -1 }),
+};
+
+static const struct said too_far[] = {
+    ROW(LPOS, "l last", { 1 }),
+    ROW(LINSERT, "l last new"),
+    ROW(LREM, "l first", { 0 }),
+    ROW(LREM, "l first", { -1 }),
+};
+
+START_TEST(a_search_is_limited_by_what_it_looks_at)
+{
+    struct kv_draft *draft = kv_draft_new(&allocator, hash_key);
+
+    fill_beyond_a_search();
+    const uint64_t digest = kv_digest(kv);
+    for (int i = 0; i < LENGTH_OF(too_far); i++) {
+        const struct kv_answer answer = run(&too_far[i]).first;
+        ck_assert(answer.type == KV_ANSWER_ERROR && answer.error == KV_TOO_MUCH);
+        ck_assert_uint_eq(kv_digest(kv), digest);
+    }
+    kv_draft_begin(draft, kv, 1);
+    for (int i = 0; i < LENGTH_OF(near_an_end); i++)
+        ck_assert_uint_lt(cost_in(draft, &near_an_end[i]).moved, LITTLE);
+    kv_draft_end(draft);
+    kv_draft_free(draft);
+    for (int i = 0; i < LENGTH_OF(near_an_end); i++)
+        ck_assert_uint_lt(run_after(NULL, &near_an_end[i]).moved, 64u << 20); /* node_work_max() */
+    ck_assert_int_eq(RUN(LLEN, "l").first.number, 71);
+}
+END_TEST
+
+START_TEST(a_search_with_a_length_costs_that)
+{
+    fill();
+    check_all_little(SAID(LPOS, "l m2 #10", { 1, 0 }, KV_TO_GIVEN), 1);
+}
+END_TEST
+
 int main(void)
 {
     TCase *tc = tcase_create("cost");
@@ -296,6 +360,8 @@ int main(void)
                         LENGTH_OF(reaching));
     tcase_add_test(tc, a_range_costs_what_it_has);
     tcase_add_test(tc, an_intersection_costs_what_its_smallest_set_has);
+    tcase_add_test(tc, a_search_is_limited_by_what_it_looks_at);
+    tcase_add_test(tc, a_search_with_a_length_costs_that);
 
     Suite *suite = suite_create("kv_cost");
     suite_add_tcase(suite, tc);

@@ -119,6 +119,7 @@ static const char *const errors[] = {
     [KV_FEWER_THAN_THERE_ARE] = "ERR The entries_added specified in XSETID is smaller than the "
                                 "target stream length",
     [KV_FULL] = "ERR this key has 4 billion elements, which is the limit",
+    [KV_TOO_MUCH] = "ERR this is too much work for one command: a search looks at up to 48 MiB",
     [KV_NO_GROUP] = "NOGROUP No such key or consumer group",
     [KV_GROUP_EXISTS] = "BUSYGROUP Consumer Group name already exists",
     [KV_IS_CHANGES] =
