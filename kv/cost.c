@@ -736,6 +736,12 @@ void cost_combine_sets(const struct estimate *estimate)
         work = smaller(all, sets.count * visited) + sets.count * members * MEMBER_WORK;
         result = (how == KV_SETS_INTERSECT ? sets.told_min : one->told) + grown;
     }
+    if (counts && call->numbers[0] > 0) {
+        const uint64_t most = smaller((uint64_t)call->numbers[0], UINT32_MAX);
+        if (sets.count == 1) /* each member counts */
+            work = smaller(work, size_of_any(estimate, &sets.first, most) + most * JOB_MEMBER_WORK);
+        work = smaller(work, JOB_SEARCH_WORK_MAX);
+    }
     estimate->cost->moved += work;
     estimate->cost->grown = stores ? result + estimate->key.size + ITEM_BYTES : 0;
     leaves(estimate, stores ? COLLECTION_PACKED_MAX : 0);

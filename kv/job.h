@@ -267,6 +267,7 @@ struct range job_members(const struct job *job, const struct collection *set);
  * and JOB_ELEMENT_WORK. These numbers are part of what a log means. */
 #define JOB_SEARCH_WORK_MAX (48u << 20)
 #define JOB_ELEMENT_WORK 32u
+#define JOB_MEMBER_WORK 160u /* the same for a member, in each set that it is looked for */
 /* Of LINSERT, LREM and LPOS: how many elements it looks at, at most; and its work in this list, which
  * takes a search to find out. */
 uint64_t job_search_max(const struct kv_call *call);

@@ -176,20 +176,28 @@ void job_store_sets(struct kv *kv, const struct job *job)
     job_store_result(kv, job, combine);
 }
 
+/* With a limit, it is a search that may end early. */
 void job_count_common(const struct kv *kv, const struct job *job)
 {
     const int64_t most = job->call->numbers[0] > 0 ? job->call->numbers[0] : INT64_MAX;
+    const uint64_t work_max = job->call->numbers[0] > 0 ? JOB_SEARCH_WORK_MAX : UINT64_MAX;
     struct sources sources;
     struct element member;
     struct walk walk;
     int64_t common = 0;
+    uint64_t work = 0;
 
     open_sources(kv, job, 0, 1, &sources);
     sources.from = find_smallest(&sources);
     const struct collection *set = set_of(&sources, sources.from);
     collection_walk(&walk, set, 0, collection_count(set), false);
-    while (common < most && collection_next(&walk, &member))
+    while (common < most && work <= work_max && collection_next(&walk, &member)) {
         common += belongs(&sources, &member);
-    job_tell_number(job, common);
+        work += (uint64_t)sources.count * (member.name.size + JOB_MEMBER_WORK);
+    }
+    if (work > work_max)
+        job_tell_error(job, KV_TOO_MUCH);
+    else
+        job_tell_number(job, common);
     close_sources(&sources);
 }

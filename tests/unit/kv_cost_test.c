@@ -349,6 +349,19 @@ START_TEST(a_search_with_a_length_costs_that)
 }
 END_TEST
 
+START_TEST(a_count_with_a_limit_is_a_search)
+{
+    char words[1000] = "s";
+
+    fill();
+    check_all_little(SAID(SINTERCARD, "s", { 1 }), 1);
+    for (size_t i = 1; i < 100; i++)
+        memcpy(words + 2 * i - 1, " s", 3);
+    ck_assert_uint_lt(run_after(NULL, SAID(SINTERCARD, words, { 10 })).moved, 64u << 20);
+    ck_assert_int_eq(RUN(SINTERCARD, words, { MEMBERS }).first.error, KV_TOO_MUCH);
+}
+END_TEST
+
 int main(void)
 {
     TCase *tc = tcase_create("cost");
@@ -362,6 +375,7 @@ int main(void)
     tcase_add_test(tc, an_intersection_costs_what_its_smallest_set_has);
     tcase_add_test(tc, a_search_is_limited_by_what_it_looks_at);
     tcase_add_test(tc, a_search_with_a_length_costs_that);
+    tcase_add_test(tc, a_count_with_a_limit_is_a_search);
 
     Suite *suite = suite_create("kv_cost");
     suite_add_tcase(suite, tc);
