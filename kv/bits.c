@@ -19,6 +19,13 @@ void job_get_bit(const struct kv *kv, const struct job *job)
     job_tell_number(job, bit / 8 < found.item.value_size ? bit_at(found.item.value, bit) : 0);
 }
 
+bool job_bit_changes(const struct kv_call *call, const struct kv_item *item)
+{
+    const uint64_t bit = (uint64_t)call->numbers[0];
+
+    return bit / 8 >= item->value_size || bit_at(item->value, bit) != call->numbers[1];
+}
+
 void job_set_bit(struct kv *kv, const struct job *job)
 {
     struct found old;
@@ -32,7 +39,7 @@ void job_set_bit(struct kv *kv, const struct job *job)
     uint32_t was = is_within ? bit_at(old.item.value, bit) : 0;
     if (job_is_too_long(job, size))
         return;
-    if (!is_within || was != wanted) {
+    if (job_bit_changes(job->call, &old.item)) {
         uint8_t byte = is_within ? old.item.value[bit / 8] : 0;
         if (was != wanted)
             byte ^= (uint8_t)(0x80u >> bit % 8);

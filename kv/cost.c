@@ -131,14 +131,29 @@ void cost_set_range(const struct estimate *estimate)
     stretches(estimate, (uint64_t)estimate->call->numbers[0] + estimate->second.size);
 }
 
+/* Whether the call is sure to write nothing. A value is copied by its first change only: each call
+ * before that one would be charged the copy again. */
+static bool leaves_as_is(const struct estimate *estimate,
+                         bool (*changes)(const struct kv_call *call, const struct kv_item *item))
+{
+    struct found found;
+
+    return estimate->pending.is_exact && job_find(estimate->kv, &estimate->key, &found) &&
+           !changes(estimate->call, &found.item);
+}
+
 void cost_set_bit(const struct estimate *estimate)
 {
-    stretches(estimate, (uint64_t)estimate->call->numbers[0] / 8 + 1);
+    if (leaves_as_is(estimate, job_bit_changes))
+        tells(estimate, 0);
+    else
+        stretches(estimate, (uint64_t)estimate->call->numbers[0] / 8 + 1);
 }
 
 void cost_change_fields(const struct estimate *estimate)
 {
-    stretches(estimate, job_fields_end(estimate->call));
+    if (!leaves_as_is(estimate, job_fields_change))
+        stretches(estimate, job_fields_end(estimate->call));
     estimate->cost->told += (uint64_t)estimate->call->count * JOB_ANSWER_BYTES;
 }
 

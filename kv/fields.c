@@ -129,6 +129,20 @@ void job_get_fields(const struct kv *kv, const struct job *job)
         job_tell_number(job, (int64_t)load(&field, found.item.value, found.item.value_size));
 }
 
+bool job_fields_change(const struct kv_call *call, const struct kv_item *item)
+{
+    struct kv_field field;
+    wide number;
+    size_t at;
+
+    start(call, &at);
+    while (next_field(call, &at, &field))
+        if (field.action != KV_FIELD_GET &&
+            change(&field, load(&field, item->value, item->value_size), &number))
+            return true;
+    return job_fields_end(call) > item->value_size;
+}
+
 /* As in Redis, the value grows to hold all fields that are to be written, even if none of them
  * changes in the end. */
 void job_change_fields(struct kv *kv, const struct job *job)

@@ -230,6 +230,9 @@ bool job_together_next(const struct kv_call *call, size_t *offset, struct kv_cal
  * express, and the length that a value needs to hold all fields that are written. */
 bool job_fields_are_proper(const struct kv_call *call);
 uint64_t job_fields_end(const struct kv_call *call);
+/* Whether KV_CALL_CHANGE_FIELDS or KV_CALL_SET_BIT would write to this value. */
+bool job_fields_change(const struct kv_call *call, const struct kv_item *item);
+bool job_bit_changes(const struct kv_call *call, const struct kv_item *item);
 
 /* -- Keys -------------------------------------------------------------------------------------- */
 

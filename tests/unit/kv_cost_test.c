@@ -362,6 +362,27 @@ START_TEST(a_count_with_a_limit_is_a_search)
 }
 END_TEST
 
+/* -- Bits -------------------------------------------------------------------------------------- */
+
+/* Half of the bits are set already, and come first. */
+START_TEST(a_script_pays_for_one_copy_of_a_bitmap)
+{
+    struct kv_draft *draft = kv_draft_new(&allocator, hash_key);
+    uint64_t moved = 0;
+
+    RUN(SET, "b *1000000");
+    kv_draft_begin(draft, kv, 1);
+    for (int64_t i = 0; i < 100; i++) {
+        moved += cost_in(draft, SAID(CHANGE_FIELDS, "b ^5000")).moved;
+        moved += cost_in(draft, SAID(SET_BIT, "b", { 77 * i, i < 50 }, KV_IN_PARTS)).moved;
+    }
+    ck_assert_uint_gt(moved, 2 * LONG_SIZE);
+    ck_assert_uint_lt(moved, 3 * LONG_SIZE);
+    kv_draft_end(draft);
+    kv_draft_free(draft);
+}
+END_TEST
+
 int main(void)
 {
     TCase *tc = tcase_create("cost");
@@ -376,6 +397,7 @@ int main(void)
     tcase_add_test(tc, a_search_is_limited_by_what_it_looks_at);
     tcase_add_test(tc, a_search_with_a_length_costs_that);
     tcase_add_test(tc, a_count_with_a_limit_is_a_search);
+    tcase_add_test(tc, a_script_pays_for_one_copy_of_a_bitmap);
 
     Suite *suite = suite_create("kv_cost");
     suite_add_tcase(suite, tc);
