@@ -275,7 +275,7 @@ static const struct opcode opcodes[KV_OPCODE_PLACES] = {
                               MAKES_KEYS | COPIES | TO_ANY | OF_STRINGS, cost_combine,
                               .carry_out = job_combine_bits,
                               .is_proper = combination_is_proper, .event = "$set" },
-    CHANGE(CHANGE_FIELDS) = { "bitfield", 1, 1, 0, MANY, { 0 }, 0,
+    CHANGE(CHANGE_FIELDS) = { "bitfield", 1, 1, 0, MANY, { 0 }, KV_IN_PARTS,
                               MAKES_KEYS | AFTER_KEY | OF_STRINGS, cost_change_fields,
                               .carry_out = job_change_fields, .is_proper = job_fields_are_proper,
                               .event = "$setbit" },

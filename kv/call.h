@@ -380,8 +380,9 @@ bool kv_opcode_has_elements(uint32_t opcode);
 #define KV_NO_STRINGS 0x1000u  /* KV_CALL_SCAN: no key matches; older nodes have only strings */
 #define KV_AS_WORD 0x2000u     /* KV_CALL_SAY: a protocol word, not user data */
 #define KV_AS_ERROR 0x4000u    /* KV_CALL_SAY: an error message */
-/* KV_CALL_APPEND, SET_RANGE, SET_BIT: a long value is changed in place, and from then on hashed in
- * parts (kv/parts.h). Nodes of the previous release do not know this option. */
+/* KV_CALL_APPEND, SET_RANGE, SET_BIT, CHANGE_FIELDS: a long value is changed in place, and from then
+ * on hashed in parts (kv/parts.h); not with more fields than it has whole parts. Nodes of the previous
+ * release do not know this option. */
 #define KV_IN_PARTS 0x4000u
 /* KV_CALL_SCAN: only keys with values of this type. */
 #define KV_OF_TYPE(type) ((uint16_t)((1u + (type)) << 9))

@@ -108,7 +108,10 @@ static void remakes(const struct estimate *estimate, uint64_t added, uint64_t si
 
     size = larger(smaller(size, value_max), size_then(estimate, key));
     estimate->cost->grown += smaller(added, value_max) + key->size + ITEM_BYTES;
-    estimate->cost->moved += 2 * (is_in_place(estimate) ? smaller(size, added + PART_SIZE) : size);
+    const uint64_t parts =
+        estimate->call->opcode == KV_CALL_CHANGE_FIELDS ? estimate->call->count - 1 : 1;
+    estimate->cost->moved +=
+        2 * (is_in_place(estimate) ? smaller(size, added + parts * PART_SIZE) : size);
     leaves(estimate, size);
     tells(estimate, 0);
 }

@@ -143,42 +143,99 @@ bool job_fields_change(const struct kv_call *call, const struct kv_item *item)
     return job_fields_end(call) > item->value_size;
 }
 
+/* A value whose fields change: a copy, or the stored one. */
+struct target {
+    struct kv *kv;
+    struct found old;
+    uint32_t size;
+    uint8_t *copy; /* or NULL */
+    uint64_t version;
+};
+
+static const uint8_t *value_of(const struct target *target)
+{
+    return target->copy != NULL ? target->copy : target->old.item.value;
+}
+
+static void change_in_place(struct target *target, const struct item_change *value)
+{
+    struct found *old = &target->old;
+
+    kv_change_item(target->kv, &old->place,
+                   &(struct kv_change){ *value, target->version, old->item.expires_ms });
+    old->item = kv_item_at(target->kv, *old->place.link);
+}
+
+static void write_field(struct target *target, const struct kv_field *field, uint64_t number)
+{
+    struct kv_field within = *field;
+    uint8_t bytes[9];
+
+    if (target->copy != NULL) {
+        store(field, target->copy, number);
+        return;
+    }
+    within.offset %= 8;
+    const uint32_t size = (uint32_t)(within.offset + field->bits + 7) / 8;
+    memcpy(bytes, value_of(target) + field->offset / 8, size);
+    store(&within, bytes, number);
+    change_in_place(target, &(struct item_change){ bytes, field->offset / 8, size, target->size });
+}
+
+/* Each field in place hashes a part. With more of them than parts, a copy is less work. */
+static void begin_change(const struct job *job, struct target *target)
+{
+    struct kv *kv = target->kv;
+    const uint32_t old_size = target->old.item.value_size;
+
+    if (!job_has(job, KV_IN_PARTS) || old_size <= PART_SIZE ||
+        job->call->count - 1 > old_size / PART_SIZE) {
+        target->copy = job_scratch(kv, target->size);
+        memcpy(target->copy, target->old.item.value, old_size);
+        memset(target->copy + old_size, 0, target->size - old_size);
+        return;
+    }
+    if (kv->store->observed != NULL)
+        observe_write(kv, &target->old.place);
+    target->version = ++kv->store->last_version;
+    if (target->size > old_size)
+        change_in_place(target,
+                        &(struct item_change){ .offset = old_size, .value_size = target->size });
+}
+
 /* As in Redis, the value grows to hold all fields that are to be written, even if none of them
  * changes in the end. */
 void job_change_fields(struct kv *kv, const struct job *job)
 {
+    struct target target = { .kv = kv };
     struct kv_field field;
-    struct found old;
     size_t at;
 
-    (void)job_find_first(kv, job, &old);
-    uint64_t old_size = old.item.value_size, size = job_fields_end(job->call);
-    bool has_changed = size > old_size;
-    size = has_changed ? size : old_size;
+    (void)job_find_first(kv, job, &target.old);
+    const uint64_t old_size = target.old.item.value_size, end = job_fields_end(job->call);
+    const uint64_t size = end > old_size ? end : old_size;
     if (job_is_too_long(job, size))
         return;
-    uint8_t *value = job_scratch(kv, size);
-    memcpy(value, old.item.value, old_size);
-    memset(value + old_size, 0, size - old_size);
+    target.size = (uint32_t)size;
+    if (job_fields_change(job->call, &target.old.item))
+        begin_change(job, &target);
     job_tell_array(job, job->call->count - 1);
     start(job->call, &at);
     while (next_field(job->call, &at, &field)) {
-        wide was = load(&field, value, size), number;
+        wide was = load(&field, value_of(&target), size), number;
         if (field.action != KV_FIELD_GET && !change(&field, was, &number)) {
             job_tell(job, KV_ANSWER_NULL);
             continue;
         }
-        if (field.action != KV_FIELD_GET) {
-            store(&field, value, (uint64_t)number);
-            has_changed = true;
-        }
+        if (field.action != KV_FIELD_GET)
+            write_field(&target, &field, (uint64_t)number);
         if (field.action == KV_FIELD_ADD)
-            was = load(&field, value, size);
+            was = load(&field, value_of(&target), size);
         job_tell_number(job, (int64_t)was);
     }
-    if (has_changed) {
-        const struct content content = { value, (uint32_t)size, old.item.expires_ms };
-        job_write(kv, &old.place, &content);
-    }
-    job_scratch_release(kv, value, size);
+    if (target.copy == NULL)
+        return;
+    job_write(kv, &target.old.place,
+              &(struct content){ target.copy, target.size, target.old.item.expires_ms });
+    job_scratch_release(kv, target.copy, size);
 }

@@ -273,6 +273,8 @@ def limits_count_what_was_done(build):
 
             client.value("SETBIT", "page", 7_999_999, 1)
             check(b"20 million steps" in client.ask("EVAL", COUNT, 1, "page"), "what commands do is work too")
+            fields = "for i = 1, 100 do redis.call('BITFIELD', KEYS[1], 'INCRBY', 'u8', 80 * i, 1) end return 1"
+            check(client.ask("EVAL", fields, 1, "page") == b":1\r\n", "a long value is copied once for all fields")
 
             for prefix, count in ("shop", 20_000), ("blog", 100):
                 client.value("MSET", *(word for i in range(count) for word in (f"{prefix}:{i}", "x")))

@@ -383,6 +383,21 @@ START_TEST(a_script_pays_for_one_copy_of_a_bitmap)
 }
 END_TEST
 
+START_TEST(bit_fields_change_in_place)
+{
+    const struct said *add = SAID(CHANGE_FIELDS, "b ^7 ^1000001 ^7", .options = KV_IN_PARTS);
+
+    RUN(SET_BIT, "b", { 8 * LONG_SIZE - 1, 0 });
+    const uint64_t version = kv->store->last_version;
+    ck_assert_uint_gt(run_after(NULL, add).moved, LONG_SIZE);
+    check_little(NULL, add);
+    ck_assert_uint_eq(kv->store->last_version, version + 2);
+    const struct kv_answer value = RUN(GET, "b").first;
+    ck_assert_uint_eq(value.size, LONG_SIZE + 2);
+    ck_assert(value.bytes[7] == 4 && value.bytes[LONG_SIZE + 1] == 2);
+}
+END_TEST
+
 int main(void)
 {
     TCase *tc = tcase_create("cost");
@@ -398,6 +413,7 @@ int main(void)
     tcase_add_test(tc, a_search_with_a_length_costs_that);
     tcase_add_test(tc, a_count_with_a_limit_is_a_search);
     tcase_add_test(tc, a_script_pays_for_one_copy_of_a_bitmap);
+    tcase_add_test(tc, bit_fields_change_in_place);
 
     Suite *suite = suite_create("kv_cost");
     suite_add_tcase(suite, tc);

@@ -290,7 +290,11 @@ static void change_fields(struct seen *seen)
             made[at / 8] = (becomes & 1) != 0 ? made[at / 8] | mask : made[at / 8] & (uint8_t)~mask;
         }
     }
-    if (has_changed || size > seen->size)
+    if (!has_changed && size == seen->size)
+        return;
+    if ((seen->call->count - 1) * INT64_C(1024) <= seen->size)
+        put_part(seen, made, (uint32_t)size, true);
+    else
         put(seen, made, (uint32_t)size);
 }
 
@@ -1108,7 +1112,7 @@ static void choose_rest(struct twin *twin, struct kv_call *call)
             call->numbers[1] = call->opcode == KV_CALL_ZSCAN ? 1000 : twin_any(twin, 50);
         }
         if (call->opcode == KV_CALL_APPEND || call->opcode == KV_CALL_SET_RANGE ||
-            call->opcode == KV_CALL_SET_BIT)
+            call->opcode == KV_CALL_SET_BIT || call->opcode == KV_CALL_CHANGE_FIELDS)
             call->options |= twin_any(twin, 3) == 0 ? 0 : KV_IN_PARTS;
         if (call->opcode == KV_CALL_COMBINE_BITS || call->opcode == KV_CALL_COMMON)
             call->numbers[0] = twin_any(twin, 4);
