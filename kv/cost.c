@@ -443,7 +443,13 @@ void cost_users(const struct estimate *estimate)
     tells(estimate, 0);
 }
 
-/* What goes one by one: the entries that are pending at a consumer, or the consumers of a group. */
+/* The work to find and cut out a run of pending entries (7 µs), and how many runs are counted: those are too
+ * much work already. */
+#define RUN_WORK 4096u
+#define RUNS_COUNTED ((64u << 20) / RUN_WORK)
+
+/* The work for what goes one by one: the consumers of a group, or the runs of entries that are pending
+ * at a consumer. */
 static uint64_t gone_with(const struct estimate *estimate)
 {
     const struct job job = { .call = estimate->call };
@@ -457,9 +463,9 @@ static uint64_t gone_with(const struct estimate *estimate)
     if (!group_find(&stream, &arguments[1], &group))
         return 0;
     if (estimate->call->numbers[0] == KV_GROUP_DESTROY)
-        return part_of(&stream, STREAM_CONSUMER, group.number).size;
+        return part_of(&stream, STREAM_CONSUMER, group.number).size * JOB_KEY_WORK;
     return consumer_find(&stream, &group, &arguments[2], &consumer)
-               ? part_of(&stream, STREAM_OWNED, consumer.number).size
+               ? consumer_runs(&stream, &group, &consumer, RUNS_COUNTED) * RUN_WORK
                : 0;
 }
 
@@ -471,7 +477,7 @@ void cost_change_group(const struct estimate *estimate)
     puts_elements(estimate, 4);
     estimate->cost->grown += estimate->call->arguments_size;
     if (action == KV_GROUP_DELETE_CONSUMER || action == KV_GROUP_DESTROY)
-        estimate->cost->moved += gone_with(estimate) * JOB_KEY_WORK;
+        estimate->cost->moved += gone_with(estimate);
 }
 
 /* Memory is not counted, because removing elements is a way to make room. What is left may be

@@ -268,6 +268,62 @@ static void remove_group(struct kv *kv, struct stream *stream, const struct kv_a
     stream_remove(kv, stream, &of);
 }
 
+/* What is left of a consumer's entries, and of its group's pending ones. Both are ordered by id. */
+struct runs {
+    const struct stream *stream;
+    uint64_t group;
+    struct range owned;
+    uint64_t end; /* of the group's */
+};
+
+static struct runs runs_of(const struct stream *stream, const struct group *group,
+                           const struct consumer *consumer)
+{
+    const struct range all = part_of(stream, STREAM_PENDING, group->number);
+
+    return (struct runs){ stream, group->number, part_of(stream, STREAM_OWNED, consumer->number),
+                          all.from + all.size };
+}
+
+/* Whether the consumer's next `count` entries are those of the group from this place on. */
+static bool is_run(const struct runs *runs, uint64_t from, uint64_t count)
+{
+    if (count > runs->owned.size || from + count > runs->end)
+        return false;
+    const struct stream_id own = pending_at(runs->stream, runs->owned.from + count - 1);
+    const struct stream_id there = pending_at(runs->stream, from + count - 1);
+    return stream_compare(&own, &there) == 0;
+}
+
+/* Takes the consumer's next entries that stand together among the group's, in O(log) steps, and returns
+ * their places there: none if a file has lacked the first. */
+static struct range take_run(struct runs *runs)
+{
+    const struct stream_id first = pending_at(runs->stream, runs->owned.from);
+    const uint32_t from = pending_before(runs->stream, STREAM_PENDING, runs->group, &first);
+    uint64_t size = 0;
+
+    for (uint64_t step = 1; step > 0;) {
+        const bool is_longer = is_run(runs, from, size + step);
+        size += is_longer ? step : 0;
+        step = is_longer && size <= 2 * step ? size : step / 2; /* doubles, then halves */
+    }
+    const uint64_t taken = size > 0 ? size : 1;
+    runs->owned = (struct range){ runs->owned.from + taken, runs->owned.size - taken };
+    return (struct range){ from, size };
+}
+
+uint64_t consumer_runs(const struct stream *stream, const struct group *group,
+                       const struct consumer *consumer, uint64_t most)
+{
+    struct runs runs = runs_of(stream, group, consumer);
+    uint64_t count = 0;
+
+    for (; runs.owned.size > 0 && count < most; count++)
+        (void)take_run(&runs);
+    return count + runs.owned.size;
+}
+
 /* What was pending at the consumer is not pending any more. Returns how many entries that were. */
 static uint64_t drop_consumer(struct kv *kv, struct stream *stream, const struct group *group,
                               const struct kv_argument *name)
@@ -276,11 +332,13 @@ static uint64_t drop_consumer(struct kv *kv, struct stream *stream, const struct
 
     if (!consumer_find(stream, group, name, &consumer))
         return 0;
-    const uint64_t count = part_of(stream, STREAM_OWNED, consumer.number).size;
-    for (uint64_t i = 0; i < count; i++) {
-        const uint64_t first = part_of(stream, STREAM_OWNED, consumer.number).from;
-        const struct stream_id id = pending_at(stream, first);
-        (void)pending_remove(kv, stream, group, &id);
+    struct runs runs = runs_of(stream, group, &consumer);
+    const uint64_t count = runs.owned.size;
+    while (runs.owned.size > 0) {
+        const struct range run = take_run(&runs);
+        cut(kv, stream, run);
+        runs.owned.from -= run.size; /* the run stood before both */
+        runs.end -= run.size;
     }
     remove_consumer(kv, stream, group, name, consumer.number);
     return count;

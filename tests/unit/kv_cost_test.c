@@ -398,6 +398,56 @@ START_TEST(bit_fields_change_in_place)
 }
 END_TEST
 
+/* -- Many removals ----------------------------------------------------------------------------- */
+
+/* The linker has the store call these in the place of those that remove elements. */
+void __real_collection_cut(struct collection *collection, uint32_t from, uint32_t count);
+void __wrap_collection_cut(struct collection *collection, uint32_t from, uint32_t count);
+bool __real_collection_remove(struct collection *collection, const struct kv_argument *name);
+bool __wrap_collection_remove(struct collection *collection, const struct kv_argument *name);
+static uint64_t removals;
+
+void __wrap_collection_cut(struct collection *collection, uint32_t from, uint32_t count)
+{
+    removals++;
+    __real_collection_cut(collection, from, count);
+}
+
+bool __wrap_collection_remove(struct collection *collection, const struct kv_argument *name)
+{
+    removals++;
+    return __real_collection_remove(collection, name);
+}
+
+/* The stream x with the group g, which has read nothing. */
+static void fill_stream(void)
+{
+    RUN(XGROUP, "x g @0", { KV_GROUP_CREATE }, KV_MAKE_STREAM);
+    for (uint32_t i = 0; i < MEMBERS; i++)
+        RUN(XADD, "x '' '' f v");
+}
+
+START_TEST(pending_entries_of_a_consumer_go_in_runs)
+{
+    static const int64_t runs[] = { 1, 2, 3, 7, 1, 1000, 8191, 64 };
+    int64_t owned = 0;
+
+    fill_stream();
+    for (int i = 0; i < LENGTH_OF(runs); i++) {
+        RUN(XREADGROUP, "x '' g gone", { runs[i] });
+        RUN(XREADGROUP, "x '' g stays", { 1 + i % 2 });
+        owned += runs[i];
+    }
+    RUN(COPY, "x y");
+    removals = 0;
+    check_little(NULL, SAID(XGROUP, "x g gone", { KV_GROUP_DELETE_CONSUMER }));
+    ck_assert_uint_eq(removals, LENGTH_OF(runs) + 3);
+    ck_assert_int_eq(RUN(XPENDING, "x g @0 @99999", { MEMBERS }).first.number, 12);
+    ck_assert_int_eq(RUN(XPENDING, "x g @0 @99999 stays", { MEMBERS }).first.number, 12);
+    ck_assert_int_eq(RUN(XGROUP, "y g gone", { KV_GROUP_DELETE_CONSUMER }).first.number, owned);
+}
+END_TEST
+
 int main(void)
 {
     TCase *tc = tcase_create("cost");
@@ -414,6 +464,7 @@ int main(void)
     tcase_add_test(tc, a_count_with_a_limit_is_a_search);
     tcase_add_test(tc, a_script_pays_for_one_copy_of_a_bitmap);
     tcase_add_test(tc, bit_fields_change_in_place);
+    tcase_add_test(tc, pending_entries_of_a_consumer_go_in_runs);
 
     Suite *suite = suite_create("kv_cost");
     suite_add_tcase(suite, tc);

@@ -142,6 +142,11 @@ keep_forks = {'client': {'CK_FORK': 'yes'}, 'peer': {'CK_FORK': 'yes'}}
 
 listed = ['raft_scenario', 'spawner', 'peer_tls', 'tls'] + script_tests.keys()
 hunters = [] # those that planted bugs go into, if there are any (tests/mutants/)
+# These tests count the calls of some functions.
+wrapped = {
+  'kv_cost': ['-Wl,--wrap=collection_cut', '-Wl,--wrap=collection_remove'],
+  'kv_elements': ['-Wl,--wrap=collection_get'],
+}
 foreach name, libs : unit_tests
   listed += name
   planted = []
@@ -158,7 +163,7 @@ foreach name, libs : unit_tests
     include_directories: root_inc, link_with: libs,
     link_whole: planted,
     c_args: name.startswith('script') ? script_args : [],
-    link_args: name == 'kv_elements' ? '-Wl,--wrap=collection_get' : [],
+    link_args: wrapped.get(name, []),
     dependencies: [check_dep, cjson_dep, aio_dep, openssl_dep] + (name.startswith('script') ? script_deps : []))
   if planted != []
     hunters += program

@@ -453,6 +453,9 @@ static const char *why_too_much(const struct node *node, const struct client *cl
     if (request->type != REQUEST_CALL || node->kv == NULL || is_about_one(&request->call))
         return NULL;
     const struct kv_cost cost = cost_of(node, client, request);
+    if (cost.moved > node_work_max(node) && request->call.opcode == KV_CALL_XGROUP)
+        return "this is too much work for one command: first remove pending entries with XACK, or "
+               "consumers with XGROUP DELCONSUMER";
     if (cost.moved > node_work_max(node))
         return node_too_much_work + 4;
     if (cost.told > node->config->limits.output_bytes)
