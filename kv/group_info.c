@@ -442,8 +442,7 @@ void cost_get_pending(const struct estimate *estimate)
     stream_tells(estimate, count * PENDING_TOLD);
 }
 
-/* The elements that are told besides entries: with FULL all of them, for a group and for a
- * consumer; otherwise groups or consumers. */
+/* The elements that are told besides entries, pending or not: groups, consumers, or with FULL both. */
 static struct range told_besides(const struct estimate *estimate, const struct stream *stream)
 {
     struct group group;
@@ -453,7 +452,7 @@ static struct range told_besides(const struct estimate *estimate, const struct s
     case KV_INFO_UNREAD:
         break;
     case KV_INFO_FULL:
-        return (struct range){ 0, stream_first(stream) };
+        return (struct range){ 0, part_of(stream, STREAM_PENDING, 0).from };
     case KV_INFO_GROUPS: {
         const struct groups groups = groups_of(stream);
         return (struct range){ groups.place, groups.end - groups.place };
@@ -464,6 +463,21 @@ static struct range told_besides(const struct estimate *estimate, const struct s
         break;
     }
     return (struct range){ 0, 0 };
+}
+
+/* With FULL, the first pending entries of each group and each consumer. Those of a group come with the
+ * name of their consumer. */
+static uint64_t told_by_all_pending(const struct stream *stream, uint64_t most)
+{
+    const struct groups groups = groups_of(stream);
+    const uint64_t first = part_of(stream, STREAM_PENDING, 0).from;
+    const uint64_t all = part_of(stream, STREAM_OWNED, 0).from - first;
+    const uint64_t each = most > 0 && most < all ? most : all;
+    const uint64_t of_groups = (groups.end - groups.place) * each;
+    const uint64_t of_consumers = (first - groups.end) * each;
+
+    return (of_groups < all ? of_groups : all) * (PENDING_TOLD + KV_GROUP_NAME_MAX) +
+           (of_consumers < all ? of_consumers : all) * PENDING_TOLD;
 }
 
 void cost_stream_info(const struct estimate *estimate)
@@ -481,7 +495,8 @@ void cost_stream_info(const struct estimate *estimate)
     const uint32_t first = stream_first(&stream), count = stream_entries(&stream);
     const struct range besides = told_besides(estimate, &stream);
     const uint64_t told = stream_bytes(&stream, besides) + besides.size * PENDING_TOLD;
-    stream_tells(estimate, PENDING_TOLD * 4 + 2 * told);
+    stream_tells(estimate,
+                 PENDING_TOLD * 4 + 2 * told + (is_full ? told_by_all_pending(&stream, most) : 0));
     for (uint32_t i = 0; i < 2 && !is_full; i++) { /* writes under way may add entries */
         if (count == 0)
             stream_tells(estimate, 0);

@@ -448,6 +448,15 @@ START_TEST(pending_entries_of_a_consumer_go_in_runs)
 }
 END_TEST
 
+START_TEST(full_information_costs_what_its_count_allows)
+{
+    fill_stream();
+    RUN(XREADGROUP, "x '' g *1024", { MEMBERS });
+    check_all_little(SAID(XINFO, "x", { KV_INFO_FULL, 10 }), 1);
+    (void)run_after(NULL, SAID(XINFO, "x", { KV_INFO_FULL, 0 }));
+}
+END_TEST
+
 int main(void)
 {
     TCase *tc = tcase_create("cost");
@@ -465,6 +474,7 @@ int main(void)
     tcase_add_test(tc, a_script_pays_for_one_copy_of_a_bitmap);
     tcase_add_test(tc, bit_fields_change_in_place);
     tcase_add_test(tc, pending_entries_of_a_consumer_go_in_runs);
+    tcase_add_test(tc, full_information_costs_what_its_count_allows);
 
     Suite *suite = suite_create("kv_cost");
     suite_add_tcase(suite, tc);
