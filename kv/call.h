@@ -637,6 +637,7 @@ struct kv_pending {
     uint32_t longest;
     bool takes;
     uint64_t grown;
+    uint64_t given;   /* entries of streams that they give to consumers */
     uint32_t element; /* the longest that they add to a collection */
     bool is_exact;    /* the call will find the store as it is now, as in a draft */
 };
@@ -645,9 +646,10 @@ struct kv_pending {
 struct kv_cost {
     uint64_t grown; /* bytes by which the store may grow */
     uint64_t moved; /* bytes copied or read */
-    /* Bytes of the answer, unless writes under way rename a collection, or take entries from a long
-     * stream that are shorter than the next ones. */
+    /* Bytes of the answer, unless writes under way rename a collection, or change which entries of a
+     * long stream are told, and those are longer (stream_tells_entries()). */
     uint64_t told;
+    uint64_t given;   /* entries that it may give to a consumer, of those that there are now */
     uint32_t longest; /* the longest value that it may write */
     uint32_t element; /* the longest that it may add to a collection */
     bool takes;       /* it takes values from their keys, and keeps them */

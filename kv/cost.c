@@ -783,6 +783,7 @@ void kv_cost_add(struct kv_cost *sum, const struct kv_call *call, const struct k
         sum->grown += cost->moved / 2;
     sum->moved += cost->moved;
     sum->told += cost->told;
+    sum->given += cost->given;
     sum->longest = cost->longest > sum->longest ? cost->longest : sum->longest;
     sum->element = cost->element > sum->element ? cost->element : sum->element;
     sum->takes |= cost->takes;
@@ -801,6 +802,7 @@ void cost_together(const struct estimate *estimate)
             .longest = (uint32_t)larger(estimate->pending.longest, cost->longest),
             .takes = estimate->pending.takes || cost->takes,
             .grown = estimate->pending.grown + cost->grown,
+            .given = estimate->pending.given + cost->given,
             .element = (uint32_t)larger(estimate->pending.element, cost->element),
         };
         kv_call_cost(estimate->kv, &inner, &pending, &one);

@@ -347,12 +347,19 @@ void job_claim_idle(struct kv *kv, const struct job *job)
 
 /* Memory for what becomes pending is not counted: reading a queue is a way to make room. But calls
  * that are computed before this one is carried out must know that something changes. */
-static void gives(const struct estimate *estimate, uint64_t entries)
+static void touches(const struct estimate *estimate, uint64_t entries)
 {
     if (estimate->cost->longest < COLLECTION_PACKED_MAX)
         estimate->cost->longest = COLLECTION_PACKED_MAX;
     estimate->cost->moved += entries * 2 * JOB_KEY_WORK;
     (void)cost_changes(estimate, entries * 2);
+}
+
+/* The same for entries that the consumer has not had. */
+static void gives(const struct estimate *estimate, uint64_t entries)
+{
+    estimate->cost->given += entries;
+    touches(estimate, entries);
 }
 
 /* Of `most` out of `count` pending entries from a place on. Of one that has gone, the id is
@@ -402,32 +409,35 @@ static void cost_news(const struct estimate *estimate, const struct job *job,
     gives(estimate, count);
 }
 
-/* What the consumer has got after an id. Writes under way may make the group, or give it entries: then
- * any after the id may be told. */
+/* What the consumer has got after an id, and as many entries as writes under way give to any: those
+ * that the group reads next stand for them, or the last ones. */
 static void cost_again(const struct estimate *estimate, const struct job *job,
                        struct reading *reading, bool has_group)
 {
     const struct stream *stream = &reading->stream;
     const struct stream_id after = stream_read_id(&reading->after);
-    uint64_t told = 0;
+    uint64_t told = 0, count = 0;
+    struct range more = { 0, 0 };
 
-    if (estimate->pending.longest > 0) {
-        const uint32_t from = stream_up_to_id(stream, &after);
-        const uint32_t count = at_most(job, collection_count(&stream->opened.elements) - from);
-        stream_tells_entries(estimate, stream, (struct range){ from, count });
-        gives(estimate, count);
-        return;
-    }
     if (has_group &&
         consumer_find(stream, &reading->group, &reading->consumer_name, &reading->consumer)) {
         const uint64_t consumer = reading->consumer.number;
         const struct range owned = part_of(stream, STREAM_OWNED, consumer);
         const uint32_t from = pending_up_to(stream, STREAM_OWNED, consumer, &after);
-        const uint32_t count = at_most(job, owned.from + owned.size - from);
+        count = at_most(job, owned.from + owned.size - from);
         told = told_by_pending(stream, from, count, count);
-        gives(estimate, count);
     }
-    stream_tells(estimate, told);
+    if (estimate->pending.given > 0) {
+        const uint64_t end = collection_count(&stream->opened.elements);
+        const uint64_t left = end - stream_up_to_id(stream, &after);
+        const uint64_t news = has_group ? group_news(stream, &reading->group) : left;
+        more.size = at_most(job, estimate->pending.given < left ? estimate->pending.given : left);
+        more.from = end - (news < more.size ? more.size : news < left ? news : left);
+    }
+    stream_tells_entries(estimate, stream, more);
+    estimate->cost->told += told;
+    estimate->cost->moved += told;
+    touches(estimate, at_most(job, count + more.size));
 }
 
 void cost_read_group(const struct estimate *estimate)

@@ -144,6 +144,7 @@ static struct kv_cost run_after(const struct said *first, const struct said *sai
     const struct kv_pending pending = {
         .longest = cost.longest,
         .grown = cost.grown,
+        .given = cost.given,
         .element = cost.element,
     };
     call = make(said);
@@ -457,6 +458,20 @@ START_TEST(full_information_costs_what_its_count_allows)
 }
 END_TEST
 
+START_TEST(reading_again_costs_what_the_consumer_may_have)
+{
+    const struct said *again = SAID(XREADGROUP, "x @0 g me");
+
+    RUN(XADD, "x @1 '' f v");
+    fill_stream();
+    RUN(XREADGROUP, "x '' g me", { 10 });
+    check_little(SAID(XADD, "other '' '' f v"), again);
+    check_little(SAID(XREADGROUP, "x '' g me", { 5 }), again);
+    (void)run_after(SAID(XREADGROUP, "x '' g me", { 5000 }), again);
+    (void)run_after(SAID(XAUTOCLAIM, "x g you @0", { 0, 3000 }), SAID(XREADGROUP, "x @0 g you"));
+}
+END_TEST
+
 int main(void)
 {
     TCase *tc = tcase_create("cost");
@@ -475,6 +490,7 @@ int main(void)
     tcase_add_test(tc, bit_fields_change_in_place);
     tcase_add_test(tc, pending_entries_of_a_consumer_go_in_runs);
     tcase_add_test(tc, full_information_costs_what_its_count_allows);
+    tcase_add_test(tc, reading_again_costs_what_the_consumer_may_have);
 
     Suite *suite = suite_create("kv_cost");
     suite_add_tcase(suite, tc);

@@ -205,6 +205,7 @@ void node_count_command(struct node_waiting *waiting, size_t size, const struct 
     waiting->takes_values |= cost->takes;
     waiting->grown += cost->grown > size ? cost->grown - size : 0;
     waiting->moved += cost->moved;
+    waiting->given += cost->given;
     waiting->commands++;
 }
 
@@ -306,6 +307,7 @@ static struct kv_pending pending(const struct node *node)
         .longest = waiting->value_size_max,
         .takes = waiting->takes_values,
         .grown = grown,
+        .given = waiting->given + waiting->given_before,
         .element = waiting->element_size_max,
     };
 }
@@ -340,7 +342,7 @@ void node_wait_for_entry(struct node *node, struct client *client, const struct 
     op.is_write = true;
     op_list_push(&batch->ops, &op, NULL);
     batch->members = (struct group_members){ 0 };
-    batch->grown = batch->moved = 0;
+    batch->grown = batch->moved = batch->given = 0;
     batch->index = node->raft.last_index;
     batch->proposed_ns = node->now_ns;
     client_set_mark(client, waiting->batch_last++);
@@ -350,7 +352,7 @@ static void empty_turns_batch(struct node_waiting *waiting)
 {
     waiting->commands = 0;
     waiting->size = 0;
-    waiting->grown = waiting->moved = 0;
+    waiting->grown = waiting->moved = waiting->given = 0;
 }
 
 /* -- The turn's batch and round ---------------------------------------------------------------- */
@@ -381,9 +383,11 @@ void node_propose_batch(struct node *node)
     waiting->ops = op_spares_take(&waiting->spares);
     batch->grown = waiting->grown;
     batch->moved = waiting->moved;
+    batch->given = waiting->given;
     batch->members = node->group.members;
     waiting->grown_before += waiting->grown;
     waiting->moved_before += waiting->moved;
+    waiting->given_before += waiting->given;
     waiting->batch_last++;
 
     node->counters.batches++;
@@ -533,7 +537,7 @@ void node_fail_waiting(struct node *node, const char *why)
     assert(all.count + node->reads.count + node->reads.ended.count == waiting->count);
     waiting->round_first = waiting->round_last;
     waiting->batch_first = ++waiting->batch_last;
-    waiting->grown_before = waiting->moved_before = 0;
+    waiting->grown_before = waiting->moved_before = waiting->given_before = 0;
     empty_turns_batch(waiting);
     if (node->large.is_taken)
         node_drop_large(node);
@@ -575,6 +579,7 @@ void node_end_batch(struct node *node)
     op_spares_give(&waiting->spares, &batch->ops);
     waiting->grown_before -= batch->grown;
     waiting->moved_before -= batch->moved;
+    waiting->given_before -= batch->given;
     waiting->batch_first++;
     node_group_passed(node, batch->members);
     node_answer_reads(node, &batch->after, &waiting->ended);
