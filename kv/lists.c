@@ -1,4 +1,5 @@
 /* Calls on lists. KV_AT_RIGHT means the end of a list; without it, a call is about its start. */
+#include "kv/builder.h"
 #include "kv/bytes.h"
 #include "kv/job.h"
 
@@ -276,6 +277,16 @@ struct matches {
     uint64_t work;     /* of the whole call */
 };
 
+/* The work to cut a run out of a list: the rest of its page is hashed anew, which takes up to 16 µs.
+ * Part of what a log means. */
+#define CUT_WORK 8192u
+
+/* The work to search all of a list, or to build it anew. */
+static uint64_t work_of_all(const struct collection *list)
+{
+    return collection_bytes(list) + (uint64_t)collection_count(list) * JOB_ELEMENT_WORK;
+}
+
 static struct matches find_matches(const struct job *job, const struct collection *list)
 {
     const bool is_backwards = job->call->numbers[0] < 0;
@@ -303,6 +314,10 @@ static struct matches find_matches(const struct job *job, const struct collectio
         found.from = found.count == 0 || is_backwards ? place : found.from;
         found.to = found.count == 0 || !is_backwards ? place + 1 : found.to;
         found.count++;
+    }
+    if (job->call->opcode == KV_CALL_LREM) {
+        const uint64_t cuts = found.work + (uint64_t)found.runs * CUT_WORK, all = work_of_all(list);
+        found.work = cuts < all ? cuts : all;
     }
     return found;
 }
@@ -367,6 +382,33 @@ static void cut_runs(struct kv *kv, struct opened *list, const struct matches *f
     }
 }
 
+/* Builds the list anew without the matches; `size` bytes are left. They are copied first, since pages
+ * move while others are made. */
+static void build_without(struct kv *kv, struct opened *list, const struct matches *found,
+                          uint64_t size)
+{
+    const uint32_t count = collection_count(&list->elements);
+    uint8_t *kept = job_scratch(kv, size), *end = kept;
+    struct builder builder;
+    struct element element;
+    struct walk walk;
+
+    job_begin_change(kv, list);
+    collection_walk(&walk, &list->elements, 0, count, false);
+    for (uint32_t i = 0; collection_next(&walk, &element); i++)
+        if (i < found->from || i >= found->to || !job_is_same(&element.name, &found->wanted))
+            end += string_pack(&element.name, end);
+    builder_start(&builder, kv->items.pages, &kv->memory, KV_TYPE_LIST, count - found->count);
+    for (const uint8_t *next = kept; next < end; next += string_size(next))
+        (void)builder_add(&builder, next);
+    builder_release(&builder);
+    job_scratch_release(kv, kept, size);
+
+    const struct collection_value old = collection_value(&list->elements);
+    collection_drop(kv->items.pages, &old);
+    list->elements = builder.collection;
+}
+
 /* The number says how many: 0: all; negative: from the end on. */
 void job_remove_equal(struct kv *kv, const struct job *job)
 {
@@ -376,7 +418,13 @@ void job_remove_equal(struct kv *kv, const struct job *job)
     const struct matches found = find_matches(job, &list.elements);
     if (is_too_much(job, &found))
         return;
-    cut_runs(kv, &list, &found);
+    const uint64_t left = collection_bytes(&list.elements) -
+                          (uint64_t)found.count * string_packed_size(found.wanted.size);
+    if (left > COLLECTION_PACKED_MAX &&
+        (uint64_t)found.runs * CUT_WORK > work_of_all(&list.elements))
+        build_without(kv, &list, &found, left);
+    else
+        cut_runs(kv, &list, &found);
     job_end_change(kv, &list);
     job_tell_number(job, found.count);
 }

@@ -472,6 +472,44 @@ START_TEST(reading_again_costs_what_the_consumer_may_have)
 }
 END_TEST
 
+/* All of them, or those in one half. */
+START_TEST(a_list_that_loses_many_is_built_anew)
+{
+    static const int64_t counts[] = { 0, MEMBERS / 2, -(int64_t)MEMBERS / 2 };
+    const int64_t count = counts[_i];
+    char words[32];
+    struct found got, expected;
+
+    for (uint32_t i = 0; i < MEMBERS; i++) {
+        const bool stays = count != 0 && (count > 0) == (i >= MEMBERS / 2);
+        (void)snprintf(words, sizeof words, i % 1000 == 0 ? "l *%u x" : "l m%u x", i);
+        RUN(LPUSH, words, .options = KV_AT_RIGHT);
+        words[0] = 'k';
+        words[strlen(words) - (stays ? 0 : 2)] = '\0';
+        RUN(LPUSH, words, .options = KV_AT_RIGHT);
+    }
+    RUN(COPY, "l copy");
+    removals = 0;
+    ck_assert_int_eq(RUN(LREM, "l x", { count }).first.number, count == 0 ? MEMBERS : MEMBERS / 2);
+    ck_assert_uint_eq(removals, 0);
+    ck_assert(job_find(kv, &(struct kv_argument){ (const uint8_t *)"l", 1 }, &got));
+    ck_assert(job_find(kv, &(struct kv_argument){ (const uint8_t *)"k", 1 }, &expected));
+    ck_assert_uint_eq(item_value_hash(&kv->items, *got.place.link),
+                      item_value_hash(&kv->items, *expected.place.link));
+    ck_assert_int_eq(RUN(LPOS, "copy x", { 1, 0 }, KV_TO_GIVEN).first.number, MEMBERS);
+}
+END_TEST
+
+START_TEST(cuts_count_in_a_list_too_long_to_be_built_anew)
+{
+    fill_beyond_a_search();
+    for (uint32_t i = 0; i < 10000; i++)
+        RUN(LPUSH, "l x y");
+    ck_assert_int_eq(RUN(LREM, "l x", { 10000 }).first.error, KV_TOO_MUCH);
+    ck_assert_int_eq(RUN(LREM, "l x", { 1000 }).first.number, 1000);
+}
+END_TEST
+
 int main(void)
 {
     TCase *tc = tcase_create("cost");
@@ -491,6 +529,8 @@ int main(void)
     tcase_add_test(tc, pending_entries_of_a_consumer_go_in_runs);
     tcase_add_test(tc, full_information_costs_what_its_count_allows);
     tcase_add_test(tc, reading_again_costs_what_the_consumer_may_have);
+    tcase_add_loop_test(tc, a_list_that_loses_many_is_built_anew, 0, 3);
+    tcase_add_test(tc, cuts_count_in_a_list_too_long_to_be_built_anew);
 
     Suite *suite = suite_create("kv_cost");
     suite_add_tcase(suite, tc);
