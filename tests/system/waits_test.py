@@ -367,6 +367,26 @@ def clients_that_leave_harm_nobody(build):
                 scene(home, observer, other)
 
 
+def one_pop_is_logged_for_one_element(cluster, observer, other):
+    leader, home = cluster.leader(), cluster.followers()[0]
+    for wait, key, push in (("BRPOP", "herd of a list", ("LPUSH", "x")), ("BZPOPMIN", "herd of a set", ("ZADD", 1, "x"))):
+        herd = [begin_to_wait(observer, home, wait, key, 0) for _ in range(5)]
+        observer.ask("SET", "told", "x")
+        other.ask(push[0], key, *push[1:])
+        check(key.encode() in herd[0].raw(), "the oldest is served")
+        named = sum(file.read_bytes().count(key.encode()) for file in leader.data().rglob("*") if file.is_file())
+        check(named == 2, f"the log has the push and one {wait}: {named} calls")
+
+
+def waits_are_served_in_turn(build):
+    with Cluster(build, 3, CALM) as cluster:
+        leader = cluster.start()
+        can_wait(cluster)
+        with Resp(cluster.followers()[0].client_port) as observer, Resp(leader.client_port) as other:
+            for scene in (one_pop_is_logged_for_one_element,):
+                scene(cluster, observer, other)
+
+
 class Producer:
     """Brings elements, each once, in all ways."""
 
@@ -443,4 +463,4 @@ def each_element_reaches_one_client(build):
 
 if __name__ == "__main__":
     compared = [answers_are_those_of_redis] if shutil.which("redis-server") else []
-    run(*compared, clients_that_leave_harm_nobody, each_element_reaches_one_client, seconds=120)
+    run(*compared, clients_that_leave_harm_nobody, waits_are_served_in_turn, each_element_reaches_one_client, seconds=120)

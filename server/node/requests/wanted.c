@@ -402,7 +402,7 @@ static int64_t most_of(const struct waiter *waiter)
     kv_call_read(waiter->call, waiter->size, &call);
     if (call.opcode == KV_CALL_XREADGROUP)
         return call.numbers[0] > 0 ? call.numbers[0] : INT64_MAX;
-    return call.opcode == KV_CALL_LMOVE ? 1 : call.numbers[1];
+    return (call.options & KV_TO_GIVEN) != 0 ? call.numbers[1] : 1;
 }
 
 /* Serves those who have waited longest, until `count` elements are taken. A client that reads for a
