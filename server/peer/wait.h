@@ -7,12 +7,13 @@
 #define PEER_WAIT_BYTES_MAX 65536u /* in one frame */
 
 enum peer_wait_kind {
-    PEER_WAITS_BEGIN, /* to the leader: forget all waits of this node. What is your last entry? */
-    PEER_WAITS_BEGUN, /* from it: entry `number` */
-    PEER_WAIT_END,    /* to it: this wait is over */
-    PEER_WAIT_ENDED,  /* from it: it has taken nothing, and will not */
-    PEER_WAIT_PART,   /* to it: the first bytes of the next wait's call */
-    PEER_WAIT,        /* to it: log this call when it has something to do */
+    PEER_WAITS_BEGIN,  /* to the leader: forget all waits of this node. What is your last entry? */
+    PEER_WAITS_BEGUN,  /* from it: entry `number` */
+    PEER_WAIT_END,     /* to it: this wait is over */
+    PEER_WAIT_ENDED,   /* from it: it has taken nothing, and will not */
+    PEER_WAIT_PART,    /* to it: the first bytes of the next wait's call */
+    PEER_WAIT,         /* to it: log this call when it has something to do */
+    PEER_WAIT_REFUSED, /* from it: as ENDED, since its call has no space. The bytes say where */
     PEER_WAIT_KIND_END
 };
 
@@ -22,6 +23,6 @@ struct peer_wait {
     uint64_t number;
     uint64_t waited_ns; /* PEER_WAIT: so far */
     uint16_t kind;
-    uint32_t size;        /* of the last two kinds: 1 to PEER_WAIT_BYTES_MAX; otherwise 0 */
+    uint32_t size;        /* of the last three kinds: 1 to PEER_WAIT_BYTES_MAX; otherwise 0 */
     const uint8_t *bytes; /* borrowed */
 };

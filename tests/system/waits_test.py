@@ -9,7 +9,7 @@ import time
 from cluster import CALM, Cluster, Workers, check, eventually, free_ports, make_whole, patience, run
 from membership import hand_over
 from redis_test import Redis
-from resp import Resp, encode
+from resp import Resp, encode, parse
 
 CHANGES = int(os.environ.get("RAFTKV_FAILOVER_CHANGES", "3" if "RAFTKV_TEST_SHORT" in os.environ else "9"))
 FAULT_SECONDS = 0.7
@@ -387,6 +387,38 @@ def waits_are_served_in_turn(build):
                 scene(cluster, observer, other)
 
 
+def a_full_store_stops_no_pop(build):
+    with Cluster(build, 3, CALM, limits={"StoreBytes": 8 << 20}) as cluster:
+        leader = cluster.start()
+        can_wait(cluster)
+        home = cluster.followers()[0]
+        with Resp(home.client_port) as observer, Resp(leader.client_port) as other:
+            other.ask_all([("RPUSH", "first", "a"), ("RPUSH", "second", "b" * 5000)])
+            mover = begin_to_wait(observer, home, "BLMOVE", "k", "work", "LEFT", "LEFT", 0)
+            popper = begin_to_wait(observer, home, "BLPOP", "k", 0)
+            gone = begin_to_wait(observer, home, "BLPOP", "back", 0)
+            observer.ask("SET", "told", "x")
+
+            def fill():
+                for size in (100000, 1000, 1):
+                    while other.ask("RPUSH", "ballast", "x" * size).startswith(b":"):
+                        pass
+
+            fill()
+            answer = other.ask("BLMOVE", "ballast", "work", "LEFT", "LEFT", 0)
+            check(answer.startswith(b"-OOM memory (StoreBytes)"), f"BLMOVE is refused at once: {answer[:80]}")
+            other.ask("RENAME", "first", "k")
+            check(mover.raw() == answer, "so is one that has waited")
+            check(parse(popper.raw()) == [b"k", b"a"], "and the next client gets the element")
+            home.pause()
+            gone.close()
+            other.ask("RENAME", "second", "back")
+            eventually("it is served", lambda: other.value("EXISTS", "back") == 0)
+            fill()
+            home.resume()
+            eventually("the element returns", lambda: other.value("LLEN", "back") == 1)
+
+
 class Producer:
     """Brings elements, each once, in all ways."""
 
@@ -463,4 +495,5 @@ def each_element_reaches_one_client(build):
 
 if __name__ == "__main__":
     compared = [answers_are_those_of_redis] if shutil.which("redis-server") else []
-    run(*compared, clients_that_leave_harm_nobody, waits_are_served_in_turn, each_element_reaches_one_client, seconds=120)
+    run(*compared, clients_that_leave_harm_nobody, waits_are_served_in_turn, a_full_store_stops_no_pop,
+        each_element_reaches_one_client, seconds=120)

@@ -221,19 +221,28 @@ static enum client_verdict take_command(struct node *node, struct client *client
     return CLIENT_PENDING;
 }
 
-bool node_log_own(struct node *node, const struct kv_command *command)
+bool node_log_own(struct node *node, const struct kv_command *command, const char **no_space)
 {
     const struct kv_pending pending = node_pending(node);
+    const struct kv_cost no_cost = { 0 };
+    const enum kv_opcode opcode = command->call->opcode;
     enum reply_error error;
     struct kv_cost cost;
 
+    *no_space = NULL;
     kv_call_cost(node->kv, command->call, &pending, &cost);
     if (node->raft.role != RAFT_LEADER || node->raft.transfer_to != RAFT_NODE_NONE ||
         !node_takes_calls(node) || node_awaits_room(node) || node_large_is_next(node) ||
-        !fits_batch(node, command, &cost) || node_why_full(node, command, &cost, &error) != NULL)
+        !fits_batch(node, command, &cost))
         return false;
-    node_add_own(node, command, &cost);
-    return true;
+    /* What is put back was in the store before, so it may exceed StoreBytes. */
+    const bool puts_back = opcode == KV_CALL_LPUSH || opcode == KV_CALL_ZADD;
+    const char *full = node_why_full(node, command, puts_back ? &no_cost : &cost, &error);
+    if (full == NULL)
+        node_add_own(node, command, &cost);
+    else if (error == REPLY_NO_SPACE)
+        *no_space = full;
+    return full == NULL;
 }
 
 static enum client_verdict take_read(struct node *node, struct client *client,

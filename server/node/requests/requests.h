@@ -37,8 +37,9 @@ enum client_verdict node_refuse(struct client *client, const struct request *req
  * calls. */
 const char *node_why_full(const struct node *node, const struct kv_command *command,
                           const struct kv_cost *cost, enum reply_error *error);
-/* Adds a command of the leader's own to the turn's batch. Returns false if there is no room now. */
-bool node_log_own(struct node *node, const struct kv_command *command);
+/* Adds the call of a wait to the turn's batch. Returns false if it cannot. Then `no_space` says what
+ * is full, which may last for any time; NULL: try again in a later turn. */
+bool node_log_own(struct node *node, const struct kv_command *command, const char **no_space);
 /* Whether this node has just become the leader, and does not know yet whether a majority has room
  * for an entry. If so, hold the request (CLIENT_HELD). node_retry_held_writes() offers it again
  * once that is known. */

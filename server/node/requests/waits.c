@@ -1,6 +1,7 @@
 #include "server/node/requests/waits.h"
 
 #include <stddef.h>
+#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
@@ -11,6 +12,7 @@
 #include "server/script/answer.h"
 
 #define FOR_EVER_MS (UINT64_C(1) << 42) /* 139 years */
+#define WHY_SIZE_MAX 256                /* of the text of an error */
 
 #define WAIT_OF(at, member) ((struct wait *)(void *)((char *)(at)-offsetof(struct wait, member)))
 
@@ -152,6 +154,16 @@ static void answer_end(struct node *node, struct wait *wait)
         answer_put(&pieces, &(struct kv_answer){ .type = KV_ANSWER_NULL_ARRAY });
     answer(wait, &pieces, NULL);
     buffer_release(&pieces);
+}
+
+static void answer_no_space(struct node *node, struct wait *wait, const struct peer_wait *message)
+{
+    char why[WHY_SIZE_MAX];
+
+    snprintf(why, sizeof why, "%.*s", (int)message->size, (const char *)message->bytes);
+    node->counters.no_space++;
+    answer(wait, NULL,
+           &(struct reply){ .type = REPLY_ERROR, .error = REPLY_NO_SPACE, .text = why });
 }
 
 /* Ends a wait of which the leader says nothing. If an element still comes, it is put back. */
@@ -513,10 +525,13 @@ static void hear(struct node *node, uint32_t from, const struct peer_wait *messa
 
     if (from != waits->leader || message->term != waits->term || message->home != waits->home)
         return;
+    const bool is_open = wait != NULL && wait->client != NULL && wait->is_known;
     if (message->kind == PEER_WAITS_BEGUN && waits->state == WAITS_ASKED) {
         waits->needed = message->number;
-    } else if (message->kind == PEER_WAIT_ENDED && wait != NULL && wait->client != NULL &&
-               wait->is_known && wait->end != WAIT_GOES_ON) {
+    } else if (message->kind == PEER_WAIT_REFUSED && is_open) {
+        answer_no_space(node, wait, message);
+        drop(node, wait);
+    } else if (message->kind == PEER_WAIT_ENDED && is_open && wait->end != WAIT_GOES_ON) {
         answer_end(node, wait);
         drop(node, wait);
     }
@@ -526,7 +541,8 @@ void node_on_wait(void *context, uint32_t from, const struct peer_wait *message)
 {
     struct node *node = context;
 
-    if (message->kind == PEER_WAITS_BEGUN || message->kind == PEER_WAIT_ENDED)
+    if (message->kind == PEER_WAITS_BEGUN || message->kind == PEER_WAIT_ENDED ||
+        message->kind == PEER_WAIT_REFUSED)
         hear(node, from, message);
     else
         node_wanted_take(node, from, message);

@@ -17,12 +17,13 @@ struct want {
 };
 
 struct waiter {
-    struct list_link in_list; /* `fresh` or `ended` */
+    struct list_link in_list; /* `fresh`, `returning` or `ended` */
     struct wanted_home *home;
     uint64_t number;
     uint64_t after; /* the first look shows all acknowledged writes, once this entry is applied */
     bool is_taken;  /* a call was logged for it, and is not applied yet */
     bool is_over;   /* its node wants to hear that it has ended */
+    const char *no_space; /* why it is refused; NULL: it is not */
     uint32_t want_count, size;
     uint8_t *call;
     struct want wants[];
@@ -34,6 +35,7 @@ void node_wanted_init(struct node_wanted *wanted)
 {
     list_init(&wanted->changed);
     list_init(&wanted->fresh);
+    list_init(&wanted->returning);
     list_init(&wanted->ended);
 }
 
@@ -176,7 +178,7 @@ static void add(struct node *node, struct wanted_home *home, const struct peer_w
     if (*place != NULL) /* its node has forgotten it by now */
         free_waiter(node, *place);
     *place = waiter;
-    list_append(&node->wanted.fresh, &waiter->in_list);
+    list_append(count > 0 ? &node->wanted.fresh : &node->wanted.returning, &waiter->in_list);
 }
 
 /* -- Messages ---------------------------------------------------------------------------------- */
@@ -317,17 +319,22 @@ static void tell_last_entries(struct node *node)
 
 static void tell_ended(struct node *node)
 {
-    struct node_wanted *wanted = &node->wanted;
+    struct list_link *ended = &node->wanted.ended, *next;
 
-    while (!list_is_empty(&wanted->ended)) {
-        struct waiter *waiter = WITHIN(wanted->ended.next, struct waiter, in_list);
+    for (struct list_link *at = ended->next; at != ended; at = next) {
+        struct waiter *waiter = WITHIN(at, struct waiter, in_list);
+        const char *why = waiter->no_space;
         const uint32_t to = waiter->home->node;
         const struct peer_wait message = { .term = node->raft.term,
                                            .home = waiter->home->identity,
                                            .number = waiter->number,
-                                           .kind = PEER_WAIT_ENDED };
-        if (node_stream_room(node, to) == 0)
-            return;
+                                           .kind =
+                                               why == NULL ? PEER_WAIT_ENDED : PEER_WAIT_REFUSED,
+                                           .size = why == NULL ? 0 : (uint32_t)strlen(why),
+                                           .bytes = (const uint8_t *)why };
+        next = at->next;
+        if (node_stream_room(node, to) <= message.size)
+            continue;
         free_waiter(node, waiter);
         node_send_wait(node, to, &message);
     }
@@ -373,22 +380,27 @@ static struct kv_call call_for(const struct waiter *waiter, const struct awaited
     return call;
 }
 
-/* Logs a call for the wait. `minds_type`: a value of another type is an answer. Returns false if the
- * batch has no room now. */
+/* Logs a call for the wait, or refuses the wait. `minds_type`: a value of another type is an answer.
+ * Returns false if it must be tried again. What is put back is never refused. */
 static bool serve(struct node *node, struct waiter *waiter, const struct awaited_key *key,
                   bool minds_type)
 {
     struct kv_call call = call_for(waiter, key);
+    const char *no_space;
 
     node_ask_for_less(node, &call);
     struct kv_command command = kv_command_of(&call);
     command.has_identity = true;
     command.client = waiter->home->identity;
     command.sequence = waiter->number | (minds_type ? WAIT_MINDS_TYPE : 0);
-    if (!node_log_own(node, &command))
+    const bool is_logged = node_log_own(node, &command, &no_space);
+    if (!is_logged && (no_space == NULL || waiter->want_count == 0))
         return false;
-    waiter->is_taken = true;
+    waiter->is_taken = is_logged;
+    waiter->no_space = no_space;
     list_remove(&waiter->in_list);
+    if (!is_logged)
+        list_append(&node->wanted.ended, &waiter->in_list);
     for (uint32_t i = 0; i < waiter->want_count; i++)
         heap_remove(&waiter->wants[i].key->free, &waiter->wants[i].in_key);
     return true;
@@ -414,7 +426,7 @@ static bool serve_oldest(struct node *node, struct awaited_key *key, int64_t cou
         struct waiter *waiter = WITHIN(heap_first(&key->free), struct want, in_key)->waiter;
         if (!serve(node, waiter, key, key->kind == AWAITED_GROUP))
             return false;
-        count -= most_of(waiter);
+        count -= waiter->is_taken ? most_of(waiter) : 0;
     }
     return true;
 }
@@ -523,8 +535,6 @@ static bool look_at_key(struct node *node, struct awaited_key *key)
 /* The first look: takes what is there, or lets the wait begin. */
 static bool look_for(struct node *node, struct waiter *waiter)
 {
-    if (waiter->want_count == 0)
-        return serve(node, waiter, NULL, false);
     for (uint32_t i = 0; i < waiter->want_count; i++) {
         const struct awaited_key *key = waiter->wants[i].key;
         if (count_there(node, key) != 0)
@@ -547,6 +557,15 @@ static struct waiter *next_fresh(const struct node *node)
     return next != NULL && next->after <= node->applied_index ? next : NULL;
 }
 
+static void put_back(struct node *node)
+{
+    const struct list_link *returning = &node->wanted.returning;
+    bool has_room = true;
+
+    while (has_room && !list_is_empty(returning))
+        has_room = serve(node, WITHIN(returning->next, struct waiter, in_list), NULL, false);
+}
+
 /* Before the first entry of its term is applied, a leader may lack acknowledged writes. */
 void node_wanted_turn(struct node *node)
 {
@@ -554,6 +573,8 @@ void node_wanted_turn(struct node *node)
     bool has_room = node->applied_index >= node->raft.term_start_index;
     struct waiter *next;
 
+    if (has_room)
+        put_back(node);
     while (has_room && !list_is_empty(&wanted->changed))
         has_room = look_at_key(node, WITHIN(wanted->changed.next, struct awaited_key, in_changed));
     while (has_room && (next = next_fresh(node)) != NULL)

@@ -9,6 +9,8 @@
  * have elements. It also looks when a wait begins, and when a call that it has logged has found
  * nothing. Until that is applied, the wait gets no other one.
  *
+ * A wait whose call finds the store or the disks full is refused, and the next one has its turn.
+ *
  * The list belongs to a term. A leader that steps down forgets it, and the nodes tell the next
  * one. */
 #pragma once
@@ -42,9 +44,10 @@ struct wanted_home {
 
 struct node_wanted {
     struct wanted_home homes[WANTED_HOMES_MAX];
-    struct list_link changed; /* keys that may have elements */
-    struct list_link fresh;   /* waits whose keys were not looked at yet */
-    struct list_link ended;   /* their nodes are to be told */
+    struct list_link changed;   /* keys that may have elements */
+    struct list_link fresh;     /* waits whose keys were not looked at yet */
+    struct list_link returning; /* waits that put something back, in the order for the log */
+    struct list_link ended;     /* their nodes are to be told */
     uint64_t last_rank;
     bool has_served; /* another node's client: that node must learn that the entry has committed */
 };
