@@ -378,12 +378,32 @@ def one_pop_is_logged_for_one_element(cluster, observer, other):
         check(named == 2, f"the log has the push and one {wait}: {named} calls")
 
 
+def no_null_while_a_key_has_elements(cluster, _observer, other):
+    """Nothing commits, so the leader sees the one element of `hot` for both clients."""
+    other.ask_all([("RPUSH", "hot", "a"), ("RPUSH", "full", "b", "c")])
+    leader, followers = cluster.leader(), cluster.followers()
+    for node in followers:
+        node.pause()
+    clients = [begin_to_wait(other, leader, "BLPOP", "hot", "full", 0) for _ in range(2)]
+    for line in other.ask("CLIENT", "LIST").splitlines():
+        if b" flags=b " in line:
+            other.ask("CLIENT", "UNBLOCK", line.split()[0].removeprefix(b"id="))  # their time is over
+    last = Resp(leader.client_port)
+    last.send(encode(("LPOP", "full")))
+    other.ask("PING")
+    for node in followers:
+        node.resume()
+    heard = [parse(client.raw()) for client in (*clients, last)]
+    check(heard == [[b"hot", b"a"], [b"full", b"b"], b"c"], f"each gets the first element that there is: {heard}")
+
+
 def waits_are_served_in_turn(build):
     with Cluster(build, 3, CALM) as cluster:
         leader = cluster.start()
         can_wait(cluster)
         with Resp(cluster.followers()[0].client_port) as observer, Resp(leader.client_port) as other:
-            for scene in (one_pop_is_logged_for_one_element,):
+            for scene in (one_pop_is_logged_for_one_element,
+                          no_null_while_a_key_has_elements):
                 scene(cluster, observer, other)
 
 

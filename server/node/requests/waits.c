@@ -13,6 +13,7 @@
 
 #define FOR_EVER_MS (UINT64_C(1) << 42) /* 139 years */
 #define WHY_SIZE_MAX 256                /* of the text of an error */
+#define NO_KEY (-2)                     /* an answer of KV_CALL_EXPIRY */
 
 #define WAIT_OF(at, member) ((struct wait *)(void *)((char *)(at)-offsetof(struct wait, member)))
 
@@ -657,19 +658,21 @@ static bool has_client(const struct node_waits *waits, const struct kv_command *
     return wait != NULL && wait->client != NULL;
 }
 
-/* Of the first key: the call of a wait that takes elements has no other one. */
+/* Of the key that the call takes from: the first one that exists. */
 static int64_t expiry_of(const struct node *node, const struct kv_command *command)
 {
     const struct kv_call taking = kv_command_call(command);
-    struct kv_call expiry = { .opcode = KV_CALL_EXPIRY,
-                              .options = KV_AT_UNIX,
-                              .database = taking.database };
-    int64_t expires_unix_ms = -1;
+    int64_t expires_unix_ms = NO_KEY;
     const struct kv_listener listener = { .tell = keep_number, .context = &expires_unix_ms };
     struct kv_argument key;
     size_t offset = 0;
 
-    if (kv_call_next(&taking, &offset, &key)) {
+    if (taking.opcode != KV_CALL_LMPOP && taking.opcode != KV_CALL_ZMPOP)
+        return NO_KEY;
+    while (expires_unix_ms == NO_KEY && kv_call_next(&taking, &offset, &key)) {
+        struct kv_call expiry = { .opcode = KV_CALL_EXPIRY,
+                                  .options = KV_AT_UNIX,
+                                  .database = taking.database };
         kv_call_add(&expiry, key.bytes, key.size);
         kv_ask(node->kv, &expiry, 0, &listener);
     }

@@ -532,14 +532,13 @@ static bool look_at_key(struct node *node, struct awaited_key *key)
     return true;
 }
 
-/* The first look: takes what is there, or lets the wait begin. */
+/* The first look: takes what is there, or lets the wait begin. The call has all keys, since writes
+ * under way may empty some. */
 static bool look_for(struct node *node, struct waiter *waiter)
 {
-    for (uint32_t i = 0; i < waiter->want_count; i++) {
-        const struct awaited_key *key = waiter->wants[i].key;
-        if (count_there(node, key) != 0)
-            return serve(node, waiter, key->kind == AWAITED_GROUP ? NULL : key, true);
-    }
+    for (uint32_t i = 0; i < waiter->want_count; i++)
+        if (count_there(node, waiter->wants[i].key) != 0)
+            return serve(node, waiter, NULL, true);
     list_remove(&waiter->in_list);
     for (uint32_t i = 0; i < waiter->want_count; i++)
         heap_add(&waiter->wants[i].key->free, &waiter->wants[i].in_key);
