@@ -397,13 +397,24 @@ def no_null_while_a_key_has_elements(cluster, _observer, other):
     check(heard == [[b"hot", b"a"], [b"full", b"b"], b"c"], f"each gets the first element that there is: {heard}")
 
 
+def a_write_that_brings_nothing_costs_no_turn(cluster, _observer, other):
+    for nothing in ([("LPUSHX", "k", "no")], [("RPOPLPUSH", "none", "k")], [("MULTI",), ("RPUSH", "k", "no"), ("EXEC",)]):
+        clients = [begin_to_wait(other, cluster.leader(), "BLPOP", "k", 0) for _ in range(2)]
+        other.ask_all([("WATCH", "changed"), ("INCR", "changed")])
+        other.ask_all([*nothing, ("RPUSH", "k", "a")])
+        other.ask("RPUSH", "k", "b")
+        heard = [parse(client.raw())[1] for client in clients]
+        check(heard == [b"a", b"b"], f"after {nothing}, the oldest is served first: {heard}")
+
+
 def waits_are_served_in_turn(build):
     with Cluster(build, 3, CALM) as cluster:
         leader = cluster.start()
         can_wait(cluster)
         with Resp(cluster.followers()[0].client_port) as observer, Resp(leader.client_port) as other:
             for scene in (one_pop_is_logged_for_one_element,
-                          no_null_while_a_key_has_elements):
+                          no_null_while_a_key_has_elements,
+                          a_write_that_brings_nothing_costs_no_turn):
                 scene(cluster, observer, other)
 
 

@@ -29,6 +29,7 @@ struct awaited_key {
     struct list_link in_changed;
     struct heap free; /* the waits that no call was logged for, by their age */
     uint64_t batch; /* has calls for elements that were there; the key waits until it is applied */
+    uint64_t doubted; /* this batch has calls behind a write that may bring nothing */
     uint32_t size, group_size;
     uint8_t bytes[]; /* the key's name, and that of the group */
 };

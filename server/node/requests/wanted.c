@@ -431,15 +431,16 @@ static bool serve_oldest(struct node *node, struct awaited_key *key, int64_t cou
     return true;
 }
 
-/* What a call gives to a key, if it is one of the plain ones. */
+/* What a call gives to a key, if it is one of the plain ones. Clients wait for lists and sorted sets
+ * that do not exist. */
 static uint32_t count_given(const struct kv_call *call, uint32_t *key_place)
 {
     *key_place = call->opcode == KV_CALL_LMOVE;
     switch (call->opcode) {
     case KV_CALL_LPUSH:
-        return call->count - 1;
+        return (call->options & KV_IF_PRESENT) != 0 ? 0 : call->count - 1;
     case KV_CALL_ZADD:
-        return (call->count - 1) / 2;
+        return (call->options & KV_IF_PRESENT) != 0 ? 0 : (call->count - 1) / 2;
     case KV_CALL_LMOVE:
     case KV_CALL_XADD:
         return 1;
@@ -448,37 +449,48 @@ static uint32_t count_given(const struct kv_call *call, uint32_t *key_place)
     }
 }
 
-/* Behind a transaction or script, which may have many calls. */
-static void serve_behind_all(struct node *node, const struct kv_call *together)
+/* If the write may bring nothing, the calls behind it may find nothing. Until that is known, other
+ * writes serve nobody: they would pass over those who have waited longest. */
+static void serve_behind(struct node *node, const struct kv_call *call, bool is_sure)
 {
-    struct kv_argument item;
-    struct kv_call call;
-    size_t offset = 0;
-
-    for (uint32_t i = 0; kv_call_next(together, &offset, &item); i++)
-        if (i >= 2 * (uint64_t)together->numbers[0] && kv_call_decode(item.bytes, item.size, &call))
-            node_serve_behind(node, &call);
-}
-
-void node_serve_behind(struct node *node, const struct kv_call *call)
-{
+    const struct node_waiting *waiting = &node->waiting;
     struct kv_argument name;
     uint32_t place;
     size_t offset = 0;
 
-    if (!node_awaits_keys(node))
-        return;
-    if (call->opcode == KV_CALL_TOGETHER)
-        serve_behind_all(node, call);
     const uint32_t count = count_given(call, &place);
     if (count == 0)
         return;
     for (uint32_t i = 0; i <= place; i++)
         (void)kv_call_next(call, &offset, &name);
     struct awaited_key *key = awaited_first(node, call->database, &name);
-    for (; key != NULL; key = awaited_next(key))
-        if (key->kind == kind_of(call->opcode) && !serve_oldest(node, key, count))
+    for (; key != NULL; key = awaited_next(key)) {
+        if (key->kind != kind_of(call->opcode) || key->doubted >= waiting->batch_first)
+            continue;
+        if (!is_sure && key->free.count > 0)
+            key->doubted = waiting->batch_last;
+        if (!serve_oldest(node, key, count))
             return; /* when the write is applied, the key is looked at */
+    }
+}
+
+/* A transaction or script may have many calls, behind its watched keys. */
+void node_serve_behind(struct node *node, const struct kv_call *call)
+{
+    struct kv_argument item;
+    struct kv_call one;
+    size_t offset = 0;
+
+    if (!node_awaits_keys(node))
+        return;
+    if (call->opcode != KV_CALL_TOGETHER) {
+        serve_behind(node, call, call->opcode != KV_CALL_LMOVE);
+        return;
+    }
+    const uint64_t watched = (uint64_t)call->numbers[0];
+    for (uint32_t i = 0; kv_call_next(call, &offset, &item); i++)
+        if (i >= 2 * watched && kv_call_decode(item.bytes, item.size, &one))
+            serve_behind(node, &one, watched == 0 && one.opcode != KV_CALL_LMOVE);
 }
 
 static void keep_number(void *context, const struct kv_answer *answer)
