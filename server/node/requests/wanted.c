@@ -600,6 +600,9 @@ void node_wanted_applied(struct node *node, struct waiter *waiter, bool has_take
 
     if (has_taken) {
         wanted->has_served |= waiter->home->node != node->self->id;
+        /* The store tells of no change if the call has failed, or has read for a group. */
+        for (uint32_t i = 0; i < waiter->want_count; i++)
+            node_wanted_changed(node, waiter->wants[i].key);
         free_waiter(node, waiter);
         return;
     }
