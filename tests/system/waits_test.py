@@ -342,6 +342,27 @@ def what_comes_for_who_has_left_returns(home, observer, other):
     eventually("`ranks` is whole", lambda: other.value("ZRANGE", "ranks", 0, -1, "WITHSCORES") == [b"a", b"1.5", b"b", b"2"])
 
 
+def many_elements_return_in_their_order(home, observer, other):
+    """Those of several clients, and more than one command may have. One has no list to return to."""
+    for first in range(0, 70000, 10000):
+        other.ask("RPUSH", "all", *range(first, first + 10000))
+    gone = [begin_to_wait(observer, home, *command) for command in
+            (*[("BLPOP", "few", 0)] * 3, ("BLPOP", "retyped", 0), ("BLMPOP", 0, 1, "many", "LEFT", "COUNT", 70000))]
+    observer.ask("SET", "told", "x")
+    home.pause()
+    for client in gone:
+        client.close()
+    other.ask_all([("RPUSH", "few", *"abcde"), ("RPUSH", "retyped", "a"), ("SET", "retyped", "x"), ("RENAME", "all", "many")])
+    eventually("they are served", lambda: other.value("EXISTS", "many") == 0)
+    home.resume()
+    eventually("all return", lambda: (other.value("LLEN", "few"), other.value("LLEN", "many")) == (5, 70000))
+    few = b"".join(other.value("LRANGE", "few", 0, -1))
+    check(few == b"abcde", f"those of several clients are in their order: {few}")
+    for first in range(0, 70000, 1000):
+        check(other.value("LINDEX", "many", first) == b"%d" % first, "so are those of one")
+    eventually("the loss is logged", lambda: home.grep("an element is lost"))
+
+
 def who_asks_and_hangs_up_takes_nothing(home, observer, other):
     """The node reads the request when it knows already that the client has gone."""
     for _ in range(20):
@@ -367,7 +388,8 @@ def clients_that_leave_harm_nobody(build):
         can_wait(cluster)
         home = cluster.followers()[0]
         with Resp(home.client_port) as observer, Resp(leader.client_port) as other:
-            for scene in (what_comes_for_who_has_left_returns, who_asks_and_hangs_up_takes_nothing,
+            for scene in (what_comes_for_who_has_left_returns, many_elements_return_in_their_order,
+                          who_asks_and_hangs_up_takes_nothing,
                           a_long_wait_that_is_told_in_parts_spoils_no_other):
                 scene(home, observer, other)
 

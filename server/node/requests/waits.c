@@ -14,6 +14,9 @@
 #define FOR_EVER_MS (UINT64_C(1) << 42) /* 139 years */
 #define WHY_SIZE_MAX 256                /* of the text of an error */
 #define NO_KEY (-2)                     /* an answer of KV_CALL_EXPIRY */
+/* A call that puts elements back takes no further one once it has this size. */
+#define PUT_BACK_BYTES 32768u
+_Static_assert(PUT_BACK_BYTES / 4 < KV_CALL_ARGUMENTS_MAX, "also of empty elements");
 
 #define WAIT_OF(at, member) ((struct wait *)(void *)((char *)(at)-offsetof(struct wait, member)))
 
@@ -385,6 +388,7 @@ static void close_waits(struct node *node)
     struct list_link *next;
 
     waits->state = WAITS_CLOSED;
+    list_move(&waits->untold, &waits->told); /* they are told again in the same order */
     list_move(&waits->told, &waits->untold);
     for (struct list_link *at = waits->untold.next; at != &waits->untold; at = next) {
         struct wait *wait = WAIT_OF(at, in_list);
@@ -583,40 +587,74 @@ static void read_taken(const struct buffer *answer, bool is_sorted, struct taken
     }
 }
 
-/* The elements return to the same end of the list, the last one first. Members that are there by now
- * keep their scores. */
+/* What was taken last must return first, so the call goes before all that the leader has not begun to
+ * hear. */
+static void add_first(struct node *node, const struct kv_call *call)
+{
+    struct list_link *first = node->waits.untold.next;
+
+    if (first != &node->waits.untold && !WAIT_OF(first, in_list)->is_known &&
+        WAIT_OF(first, in_list)->sent > 0)
+        first = first->next;
+    const bool is_last = first == &node->waits.untold;
+    struct wait *wait = add(node, call);
+    if (is_last)
+        return;
+    list_remove(&wait->in_list);
+    list_append(first, &wait->in_list);
+}
+
+static void add_argument(struct buffer *arguments, const struct kv_argument *argument)
+{
+    if (!buffer_reserve(arguments, kv_argument_size(argument->size)))
+        abort();
+    buffer_added(arguments, kv_argument_encode(argument, buffer_end(arguments)));
+}
+
+/* Puts back the arguments from `begin` to before `end`. The elements return to the same end of the
+ * list, the last one first. Members that are there by now keep their scores. */
+static void put_part_back(struct node *node, const struct kv_call *popped,
+                          const struct taken *taken, uint32_t begin, uint32_t end)
+{
+    const bool is_sorted = popped->opcode == KV_CALL_ZMPOP;
+    const int64_t expires_unix_ms = node->waits.expires_unix_ms;
+    struct buffer arguments = { 0 };
+
+    add_argument(&arguments, &taken->arguments[0]);
+    for (uint32_t i = 0; i < end - begin; i++)
+        add_argument(&arguments, &taken->arguments[is_sorted ? begin + i : end - 1 - i]);
+    const struct kv_call call = {
+        .opcode = is_sorted ? KV_CALL_ZADD : KV_CALL_LPUSH,
+        .options = (is_sorted ? KV_IF_ABSENT : popped->options & KV_AT_RIGHT) |
+                   (expires_unix_ms > 0 ? KV_AT_UNIX : 0),
+        .value_max = KV_VALUE_SIZE_MAX,
+        .numbers = { expires_unix_ms > 0 ? expires_unix_ms : 0 },
+        .database = popped->database,
+        .count = 1 + end - begin,
+        .arguments = buffer_front(&arguments),
+        .arguments_size = arguments.size,
+    };
+    add_first(node, &call);
+    buffer_release(&arguments);
+}
+
 static void put_back(struct node *node, const struct kv_command *command)
 {
     const struct kv_call popped = kv_command_call(command);
     const bool is_sorted = popped.opcode == KV_CALL_ZMPOP;
-    const int64_t expires_unix_ms = node->waits.expires_unix_ms;
-    struct buffer arguments = { 0 };
     struct taken taken = { 0 };
 
     if (popped.opcode != KV_CALL_LMPOP && !is_sorted)
         return;
     read_taken(&node->waits.answer, is_sorted, &taken);
-    for (uint32_t i = 0; i < taken.count; i++) {
-        const struct kv_argument *argument =
-            &taken.arguments[is_sorted || i == 0 ? i : taken.count - i];
-        if (!buffer_reserve(&arguments, kv_argument_size(argument->size)))
-            abort();
-        buffer_added(&arguments, kv_argument_encode(argument, buffer_end(&arguments)));
+    for (uint32_t begin = 1, end = 1; begin < taken.count; begin = end) {
+        for (size_t size = 0; end < taken.count && size < PUT_BACK_BYTES;) {
+            end += is_sorted ? 2 : 1;
+            size += kv_argument_size(taken.arguments[end - 1].size) +
+                    (is_sorted ? kv_argument_size(8) : 0);
+        }
+        put_part_back(node, &popped, &taken, begin, end);
     }
-    const struct kv_call call = {
-        .opcode = is_sorted ? KV_CALL_ZADD : KV_CALL_LPUSH,
-        .options = (is_sorted ? KV_IF_ABSENT : popped.options & KV_AT_RIGHT) |
-                   (expires_unix_ms > 0 ? KV_AT_UNIX : 0),
-        .value_max = KV_VALUE_SIZE_MAX,
-        .numbers = { expires_unix_ms > 0 ? expires_unix_ms : 0 },
-        .database = popped.database,
-        .count = taken.count,
-        .arguments = buffer_front(&arguments),
-        .arguments_size = arguments.size,
-    };
-    if (taken.count > 1)
-        (void)add(node, &call);
-    buffer_release(&arguments);
     free(taken.arguments);
     free(taken.scores);
 }

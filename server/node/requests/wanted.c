@@ -574,7 +574,7 @@ static void put_back(struct node *node)
     bool has_room = true;
 
     while (has_room && !list_is_empty(returning))
-        has_room = serve(node, WITHIN(returning->next, struct waiter, in_list), NULL, false);
+        has_room = serve(node, WITHIN(returning->next, struct waiter, in_list), NULL, true);
 }
 
 /* Before the first entry of its term is applied, a leader may lack acknowledged writes. */
