@@ -477,6 +477,25 @@ def a_full_store_stops_no_pop(build):
             eventually("the element returns", lambda: other.value("LLEN", "back") == 1)
 
 
+def a_wait_outlasts_a_time_without_a_leader(build):
+    with Cluster(build, 3) as cluster:
+        cluster.start()
+        can_wait(cluster)
+        home, *others = cluster.nodes
+        with Resp(home.client_port) as observer:
+            worker = begin_to_wait(observer, home, "BLPOP", "k", 0)
+            reader = begin_to_wait(observer, home, "XREAD", "BLOCK", 0, "STREAMS", "s", "$")
+            observer.ask("SET", "told", "x")
+            for node in others:
+                node.kill()
+            check(reader.raw().startswith(b"-CLUSTERDOWN"), "who only reads is sent away")
+            others[0].start()
+            eventually("there is a leader", lambda: observer.ask("EXISTS", "k") == b":0\r\n")
+            observer.ask("RPUSH", "k", "a")
+            answer = worker.raw()
+            check(answer == b"*2\r\n$1\r\nk\r\n$1\r\na\r\n", f"the worker has gone on waiting: {answer}")
+
+
 class Producer:
     """Brings elements, each once, in all ways."""
 
@@ -554,4 +573,4 @@ def each_element_reaches_one_client(build):
 if __name__ == "__main__":
     compared = [answers_are_those_of_redis] if shutil.which("redis-server") else []
     run(*compared, clients_that_leave_harm_nobody, waits_are_served_in_turn, a_full_store_stops_no_pop,
-        each_element_reaches_one_client, seconds=120)
+        a_wait_outlasts_a_time_without_a_leader, each_element_reaches_one_client, seconds=120)

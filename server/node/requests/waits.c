@@ -170,16 +170,24 @@ static void answer_no_space(struct node *node, struct wait *wait, const struct p
            &(struct reply){ .type = REPLY_ERROR, .error = REPLY_NO_SPACE, .text = why });
 }
 
+/* Whether a leader may have logged a call for it. */
+static bool may_be_served(const struct wait *wait)
+{
+    return wait->is_known || wait->is_doubted;
+}
+
 /* Ends a wait of which the leader says nothing. If an element still comes, it is put back. */
 static void give_up(struct node *node, struct wait *wait, const char *why)
 {
-    const bool is_unknown = wait->is_known || wait->is_doubted;
+    const bool is_unknown = may_be_served(wait);
+    char doubt[WHY_SIZE_MAX];
     const struct reply reply = {
         .type = REPLY_ERROR,
         .error = is_unknown ? REPLY_TIMEOUT : REPLY_UNAVAILABLE,
-        .text = is_unknown ? "the leader was lost: this may or may not have taken an element" : why,
+        .text = is_unknown ? doubt : why,
     };
 
+    snprintf(doubt, sizeof doubt, "this may or may not have taken an element: %s", why);
     node->counters.unknown_outcome += is_unknown;
     node->counters.unavailable += !is_unknown;
     answer(wait, NULL, &reply);
@@ -305,7 +313,7 @@ static void end_due(struct node *node)
         if (wait->end == WAIT_GOES_ON)
             end(node, wait, WAIT_TIMED_OUT);
         else if (wait->client != NULL)
-            give_up(node, wait, "no leader was found in time");
+            give_up(node, wait, "no leader has answered in time");
         else
             drop(node, wait);
     }
@@ -329,6 +337,21 @@ static void give_up_all(struct node *node, const char *why)
             give_up(node, waits->places[i], why);
 }
 
+/* Refuses the waits that have certainly taken nothing. The others go on, since the log will tell; but
+ * not to a node that was removed. */
+static void do_without_leader(struct node *node, const char *why)
+{
+    const struct node_waits *waits = &node->waits;
+
+    if (strcmp(node_membership(node), "removed") == 0)
+        give_up_all(node, why);
+    for (uint32_t i = 0; i < waits->capacity; i++) {
+        struct wait *wait = waits->places[i];
+        if (wait != NULL && wait->client != NULL && !may_be_served(wait))
+            give_up(node, wait, why);
+    }
+}
+
 void node_stop_waits(struct node *node)
 {
     give_up_all(node, stopping);
@@ -348,10 +371,10 @@ void node_miss_waits(struct node *node)
     node_all_keys_changed(node);
     for (uint32_t i = 0; i < waits->capacity; i++) {
         struct wait *wait = waits->places[i];
-        if (wait == NULL || !(wait->is_known || wait->is_doubted))
+        if (wait == NULL || !may_be_served(wait))
             continue;
         if (wait->client != NULL) {
-            give_up(node, wait, NULL);
+            give_up(node, wait, "this node was behind, and got a snapshot instead of the log");
             continue;
         }
         if (wait->end != WAIT_LEFT)
@@ -499,7 +522,7 @@ void node_waits_turn(struct node *node)
     end_due(node);
     const char *why = node_lacks_leader(node);
     if (why != NULL)
-        give_up_all(node, why);
+        do_without_leader(node, why);
     node_readers_turn(node);
     if (!list_is_empty(&waits->untold) || !list_is_empty(&waits->told))
         keep_in_touch(node);
@@ -517,7 +540,7 @@ uint64_t node_waits_deadline_ns(const struct node *node)
         return NODE_AT_ONCE;
     if (waits->due.count > 0)
         sooner(&deadline_ns, heap_first(&waits->due)->rank);
-    if (alone_ns > node->now_ns) /* then only waits without a client are left */
+    if (alone_ns > node->now_ns) /* later, no wait is left that it ends */
         sooner(&deadline_ns, alone_ns);
     return deadline_ns;
 }
