@@ -434,6 +434,20 @@ def a_write_that_brings_nothing_costs_no_turn(cluster, _observer, other):
         check(heard == [b"a", b"b"], f"after {nothing}, the oldest is served first: {heard}")
 
 
+def a_silent_node_is_passed_over(cluster, observer, other):
+    leader, home = cluster.leader(), cluster.followers()[0]
+    frozen = begin_to_wait(observer, home, "BLPOP", "k", 0)
+    observer.ask("SET", "told", "x")
+    live = begin_to_wait(other, leader, "BLPOP", "k", 0)
+    home.pause()
+    time.sleep((CALM["ElectionMinMs"] + 3 * CALM["HeartbeatMs"]) / 1000)  # that is the fault; the link outlasts it
+    other.ask("RPUSH", "k", "a", "b")
+    heard = parse(live.raw())[1]
+    home.resume()
+    check(heard == b"a", f"the client of a node that lives comes first: {heard}")
+    check(parse(frozen.raw())[1] == b"b", "the other one is served when its node is back")
+
+
 def waits_are_served_in_turn(build):
     with Cluster(build, 3, CALM) as cluster:
         leader = cluster.start()
@@ -441,7 +455,8 @@ def waits_are_served_in_turn(build):
         with Resp(cluster.followers()[0].client_port) as observer, Resp(leader.client_port) as other:
             for scene in (one_pop_is_logged_for_one_element,
                           no_null_while_a_key_has_elements,
-                          a_write_that_brings_nothing_costs_no_turn):
+                          a_write_that_brings_nothing_costs_no_turn,
+                          a_silent_node_is_passed_over):
                 scene(cluster, observer, other)
 
 

@@ -4,6 +4,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "raft/disks.h"
 #include "server/node/state.h"
 
 /* Waits that begin in one turn are served in the order in which they came. */
@@ -21,6 +22,7 @@ struct waiter {
     struct wanted_home *home;
     uint64_t number;
     uint64_t after; /* the first look shows all acknowledged writes, once this entry is applied */
+    bool is_free;   /* it was looked for, and waits for an element */
     bool is_taken;  /* a call was logged for it, and is not applied yet */
     bool is_over;   /* its node wants to hear that it has ended */
     const char *no_space; /* why it is refused; NULL: it is not */
@@ -49,19 +51,31 @@ static enum awaited_kind kind_of(enum kv_opcode opcode)
                                                                   : AWAITED_LIST;
 }
 
-static void mark_changed(struct node_wanted *wanted, struct awaited_key *key)
-{
-    if (!is_linked(&key->in_changed))
-        list_append(&wanted->changed, &key->in_changed);
-}
-
 void node_wanted_changed(struct node *node, struct awaited_key *key)
 {
-    if (key->free.count > 0)
-        mark_changed(&node->wanted, key);
+    if (key->free.count > 0 && !is_linked(&key->in_changed))
+        list_append(&node->wanted.changed, &key->in_changed);
 }
 
 /* -- Waits ------------------------------------------------------------------------------------- */
+
+/* Puts the wait among those that are served at its keys, or takes it out. */
+static void line_up(struct waiter *waiter)
+{
+    for (uint32_t i = 0; i < waiter->want_count; i++) {
+        struct want *want = &waiter->wants[i];
+        if (waiter->is_free && !waiter->home->is_silent)
+            heap_add(&want->key->free, &want->in_key);
+        else
+            heap_remove(&want->key->free, &want->in_key);
+    }
+}
+
+static void look_again(struct node *node, const struct waiter *waiter)
+{
+    for (uint32_t i = 0; i < waiter->want_count; i++)
+        node_wanted_changed(node, waiter->wants[i].key);
+}
 
 static void free_waiter(struct node *node, struct waiter *waiter)
 {
@@ -401,8 +415,8 @@ static bool serve(struct node *node, struct waiter *waiter, const struct awaited
     list_remove(&waiter->in_list);
     if (!is_logged)
         list_append(&node->wanted.ended, &waiter->in_list);
-    for (uint32_t i = 0; i < waiter->want_count; i++)
-        heap_remove(&waiter->wants[i].key->free, &waiter->wants[i].in_key);
+    waiter->is_free = false;
+    line_up(waiter);
     return true;
 }
 
@@ -552,8 +566,8 @@ static bool look_for(struct node *node, struct waiter *waiter)
         if (count_there(node, waiter->wants[i].key) != 0)
             return serve(node, waiter, NULL, true);
     list_remove(&waiter->in_list);
-    for (uint32_t i = 0; i < waiter->want_count; i++)
-        heap_add(&waiter->wants[i].key->free, &waiter->wants[i].in_key);
+    waiter->is_free = true;
+    line_up(waiter);
     if (waiter->is_over)
         list_append(&node->wanted.ended, &waiter->in_list);
     return true;
@@ -566,6 +580,29 @@ static struct waiter *next_fresh(const struct node *node)
     struct waiter *next = list_is_empty(fresh) ? NULL : WITHIN(fresh->next, struct waiter, in_list);
 
     return next != NULL && next->after <= node->applied_index ? next : NULL;
+}
+
+/* The shortest election timeout is a few heartbeats. */
+static bool is_silent(const struct node *node, uint32_t id)
+{
+    if (id == node->self->id)
+        return false;
+    const struct raft_peer *peer = raft_find_peer(&node->raft, id);
+    return peer == NULL ||
+           node->now_ns / NODE_NS_PER_MS > raft_silent_since_ms(peer) + node->raft.election_ms_min;
+}
+
+static void watch_home(struct node *node, struct wanted_home *home)
+{
+    if (home->is_silent == is_silent(node, home->node))
+        return;
+    home->is_silent = !home->is_silent;
+    for (uint32_t i = 0; i < home->capacity; i++) {
+        if (home->waiters[i] == NULL || !home->waiters[i]->is_free)
+            continue;
+        line_up(home->waiters[i]);
+        look_again(node, home->waiters[i]);
+    }
 }
 
 static void put_back(struct node *node)
@@ -584,6 +621,8 @@ void node_wanted_turn(struct node *node)
     bool has_room = node->applied_index >= node->raft.term_start_index;
     struct waiter *next;
 
+    for (int i = 0; i < WANTED_HOMES_MAX && wanted->homes[i].identity != 0; i++)
+        watch_home(node, &wanted->homes[i]);
     if (has_room)
         put_back(node);
     while (has_room && !list_is_empty(&wanted->changed))
@@ -601,18 +640,16 @@ void node_wanted_applied(struct node *node, struct waiter *waiter, bool has_take
     if (has_taken) {
         wanted->has_served |= waiter->home->node != node->self->id;
         /* The store tells of no change if the call has failed, or has read for a group. */
-        for (uint32_t i = 0; i < waiter->want_count; i++)
-            node_wanted_changed(node, waiter->wants[i].key);
+        look_again(node, waiter);
         free_waiter(node, waiter);
         return;
     }
     if (!waiter->is_taken)
         return; /* an earlier leader has logged it, and the wait's node was faster to apply it */
     waiter->is_taken = false;
-    for (uint32_t i = 0; i < waiter->want_count; i++) {
-        heap_add(&waiter->wants[i].key->free, &waiter->wants[i].in_key);
-        mark_changed(wanted, waiter->wants[i].key);
-    }
+    waiter->is_free = true;
+    line_up(waiter);
+    look_again(node, waiter);
     if (waiter->is_over)
         list_append(&wanted->ended, &waiter->in_list);
 }

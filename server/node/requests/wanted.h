@@ -9,6 +9,9 @@
  * have elements. It also looks when a wait begins, and when a call that it has logged has found
  * nothing. Until that is applied, the wait gets no other one.
  *
+ * The waits of a node that does not reply keep their turns, but get nothing meanwhile: if it is dead,
+ * their elements would be lost.
+ *
  * A wait whose call finds the store or the disks full is refused, and the next one has its turn.
  *
  * The list belongs to a term. A leader that steps down forgets it, and the nodes tell the next
@@ -38,6 +41,7 @@ struct wanted_home {
     uint32_t capacity;
     struct buffer call; /* the first parts of the next wait's, */
     uint64_t call_of;   /* which has this number */
+    bool is_silent;     /* its waits are passed over */
     bool is_asked;      /* it is to be told our last entry, */
     uint64_t batch;     /* once this batch is in the log */
 };
