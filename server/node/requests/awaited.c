@@ -10,12 +10,20 @@
 
 #define KEYS_MIN 64u
 
-static uint64_t hash_of(const struct node *node, uint32_t database, const struct kv_argument *name)
+static const struct kv_argument no_group = { (const uint8_t *)"", 0 };
+
+/* `within`: the database of a key, or the hash of a group's stream. */
+static uint64_t hash_of(const struct node *node, uint64_t within, const struct kv_argument *name)
 {
     const struct hash_key secret = { load_u64(node->identity.hash_key),
                                      load_u64(node->identity.hash_key + 8) };
 
-    return hash_part(&secret, database, name->bytes, name->size);
+    return hash_part(&secret, within, name->bytes, name->size);
+}
+
+static struct awaited_key *first_at(const struct awaited_keys *keys, uint64_t hash)
+{
+    return keys->count == 0 ? NULL : keys->buckets[hash & (keys->capacity - 1)];
 }
 
 static bool has_name(const struct awaited_key *key, uint64_t hash, uint32_t database,
@@ -25,28 +33,22 @@ static bool has_name(const struct awaited_key *key, uint64_t hash, uint32_t data
            memcmp(key->bytes, name->bytes, name->size) == 0;
 }
 
-struct awaited_key *awaited_first(const struct node *node, uint32_t database,
-                                  const struct kv_argument *name)
+static struct awaited_key *find(const struct node *node, uint64_t hash, enum awaited_kind kind,
+                                uint32_t database, const struct kv_argument *name,
+                                const struct kv_argument *group)
 {
-    const struct awaited_keys *keys = &node->awaited;
-
-    if (keys->count == 0)
-        return NULL;
-    const uint64_t hash = hash_of(node, database, name);
-    struct awaited_key *key = keys->buckets[hash & (keys->capacity - 1)];
-    while (key != NULL && !has_name(key, hash, database, name))
-        key = key->next;
-    return key;
+    for (struct awaited_key *key = first_at(&node->awaited, hash); key != NULL; key = key->next)
+        if (key->kind == kind && has_name(key, hash, database, name) &&
+            key->group_size == group->size &&
+            (group->size == 0 || memcmp(key->bytes + key->size, group->bytes, group->size) == 0))
+            return key;
+    return NULL;
 }
 
-struct awaited_key *awaited_next(const struct awaited_key *key)
+struct awaited_key *awaited_find(const struct node *node, enum awaited_kind kind, uint32_t database,
+                                 const struct kv_argument *name)
 {
-    const struct kv_argument name = { key->bytes, key->size };
-    struct awaited_key *next = key->next;
-
-    while (next != NULL && !has_name(next, key->hash, key->database, &name))
-        next = next->next;
-    return next;
+    return find(node, hash_of(node, database, name), kind, database, name, &no_group);
 }
 
 static void grow(struct awaited_keys *keys)
@@ -68,8 +70,9 @@ static void grow(struct awaited_keys *keys)
     keys->capacity = capacity;
 }
 
-static struct awaited_key *add(struct node *node, enum awaited_kind kind, uint32_t database,
-                               const struct kv_argument *name, const struct kv_argument *group)
+static struct awaited_key *add(struct node *node, uint64_t hash, enum awaited_kind kind,
+                               uint32_t database, const struct kv_argument *name,
+                               const struct kv_argument *group)
 {
     struct awaited_keys *keys = &node->awaited;
     struct awaited_key *key = malloc(sizeof *key + name->size + group->size);
@@ -79,7 +82,7 @@ static struct awaited_key *add(struct node *node, enum awaited_kind kind, uint32
     if (keys->count++ == keys->capacity)
         grow(keys);
     *key = (struct awaited_key){
-        .hash = hash_of(node, database, name),
+        .hash = hash,
         .kind = kind,
         .database = database,
         .size = name->size,
@@ -88,7 +91,8 @@ static struct awaited_key *add(struct node *node, enum awaited_kind kind, uint32
     memcpy(key->bytes, name->bytes, name->size);
     if (group->size > 0)
         memcpy(key->bytes + name->size, group->bytes, group->size);
-    list_init(&key->readers);
+    if (kind != AWAITED_GROUP)
+        list_init(&key->readers);
     struct awaited_key **bucket = &keys->buckets[key->hash & (keys->capacity - 1)];
     key->next = *bucket;
     *bucket = key;
@@ -98,13 +102,16 @@ static struct awaited_key *add(struct node *node, enum awaited_kind kind, uint32
 struct awaited_key *awaited_hold(struct node *node, enum awaited_kind kind, uint32_t database,
                                  const struct kv_argument *name, const struct kv_argument *group)
 {
-    struct awaited_key *key = awaited_first(node, database, name);
+    const uint64_t of_key = hash_of(node, database, name);
+    const uint64_t hash = kind == AWAITED_GROUP ? hash_of(node, of_key, group) : of_key;
+    struct awaited_key *key = find(node, hash, kind, database, name, group);
 
-    while (key != NULL && (key->kind != kind || key->group_size != group->size ||
-                           memcmp(key->bytes + key->size, group->bytes, group->size) != 0))
-        key = awaited_next(key);
     if (key == NULL)
-        key = add(node, kind, database, name, group);
+        key = add(node, hash, kind, database, name, group);
+    if (kind == AWAITED_GROUP && key->stream == NULL) {
+        key->stream = awaited_hold(node, AWAITED_GROUPS, database, name, &no_group);
+        list_append(&key->stream->groups, &key->in_groups);
+    }
     key->holders++;
     return key;
 }
@@ -122,6 +129,10 @@ void awaited_let_go(struct node *node, struct awaited_key *key)
     keys->count--;
     list_remove(&key->in_changed);
     heap_release(&key->free);
+    if (key->stream != NULL) {
+        list_remove(&key->in_groups);
+        awaited_let_go(node, key->stream);
+    }
     free(key);
 }
 
@@ -146,10 +157,12 @@ static void tell(struct node *node, struct awaited_key *key)
 
 void node_key_changed(struct node *node, uint32_t database, const struct kv_argument *name)
 {
-    struct awaited_key *key = awaited_first(node, database, name);
-
-    for (; key != NULL; key = awaited_next(key))
-        tell(node, key);
+    if (!node_awaits_keys(node))
+        return;
+    const uint64_t hash = hash_of(node, database, name);
+    for (struct awaited_key *key = first_at(&node->awaited, hash); key != NULL; key = key->next)
+        if (has_name(key, hash, database, name))
+            tell(node, key);
 }
 
 void node_all_keys_changed(struct node *node)

@@ -1,5 +1,6 @@
 /* The keys that clients wait for, at this node or, if it leads, at any. They have an entry for each
- * way of waiting, so that a write to a key costs one lookup, whoever waits for it. */
+ * way of waiting, so that a write to a key costs one lookup, whoever waits for it. A stream may
+ * have thousands of groups, so their entries are not among those of the key: one entry lists them. */
 #pragma once
 
 #include <stdbool.h>
@@ -15,6 +16,7 @@ enum awaited_kind {
     AWAITED_LIST, /* the leader takes what comes: wanted.h */
     AWAITED_SORTED_SET,
     AWAITED_GROUP,  /* the same, of what a group of a stream has not read */
+    AWAITED_GROUPS, /* has no waits, but the entries of a stream's groups */
     AWAITED_STREAM, /* this node reads it: readers.h */
 };
 
@@ -24,8 +26,13 @@ struct awaited_key {
     uint32_t holders;
     uint32_t database;
     enum awaited_kind kind;
-    struct list_link readers; /* AWAITED_STREAM */
-    /* The other kinds. */
+    union {
+        struct list_link readers;   /* AWAITED_STREAM */
+        struct list_link groups;    /* AWAITED_GROUPS */
+        struct list_link in_groups; /* AWAITED_GROUP */
+    };
+    struct awaited_key *stream; /* AWAITED_GROUP: the entry that lists it, which it holds */
+    /* For wanted.c. */
     struct list_link in_changed;
     struct heap free; /* the waits that no call was logged for, by their age */
     uint64_t batch; /* has calls for elements that were there; the key waits until it is applied */
@@ -40,10 +47,9 @@ struct awaited_keys {
     uint32_t count, capacity;
 };
 
-/* The entries of a key, one after the other; NULL: there are no more. */
-struct awaited_key *awaited_first(const struct node *node, uint32_t database,
-                                  const struct kv_argument *name);
-struct awaited_key *awaited_next(const struct awaited_key *key);
+/* NULL: the key has no such entry. Not for AWAITED_GROUP. */
+struct awaited_key *awaited_find(const struct node *node, enum awaited_kind kind, uint32_t database,
+                                 const struct kv_argument *name);
 /* Makes the entry if there is none. It exists until all have let it go. `group` is empty but for
  * AWAITED_GROUP. */
 struct awaited_key *awaited_hold(struct node *node, enum awaited_kind kind, uint32_t database,

@@ -46,14 +46,15 @@ void node_wanted_init(struct node_wanted *wanted)
 /* What a call takes or gives. */
 static enum awaited_kind kind_of(enum kv_opcode opcode)
 {
-    return opcode == KV_CALL_XREADGROUP || opcode == KV_CALL_XADD ? AWAITED_GROUP
-           : opcode == KV_CALL_ZMPOP || opcode == KV_CALL_ZADD    ? AWAITED_SORTED_SET
-                                                                  : AWAITED_LIST;
+    return opcode == KV_CALL_XREADGROUP                        ? AWAITED_GROUP
+           : opcode == KV_CALL_XADD                            ? AWAITED_GROUPS
+           : opcode == KV_CALL_ZMPOP || opcode == KV_CALL_ZADD ? AWAITED_SORTED_SET
+                                                               : AWAITED_LIST;
 }
 
 void node_wanted_changed(struct node *node, struct awaited_key *key)
 {
-    if (key->free.count > 0 && !is_linked(&key->in_changed))
+    if ((key->free.count > 0 || key->kind == AWAITED_GROUPS) && !is_linked(&key->in_changed))
         list_append(&node->wanted.changed, &key->in_changed);
 }
 
@@ -465,9 +466,18 @@ static uint32_t count_given(const struct kv_call *call, uint32_t *key_place)
 
 /* If the write may bring nothing, the calls behind it may find nothing. Until that is known, other
  * writes serve nobody: they would pass over those who have waited longest. */
+static bool serve_given(struct node *node, struct awaited_key *key, uint32_t count, bool is_sure)
+{
+    if (key->free.count == 0 || key->doubted >= node->waiting.batch_first)
+        return true;
+    if (!is_sure)
+        key->doubted = node->waiting.batch_last;
+    return serve_oldest(node, key, count);
+}
+
+/* If the batch has no room, the key is looked at when the write is applied. */
 static void serve_behind(struct node *node, const struct kv_call *call, bool is_sure)
 {
-    const struct node_waiting *waiting = &node->waiting;
     struct kv_argument name;
     uint32_t place;
     size_t offset = 0;
@@ -477,15 +487,16 @@ static void serve_behind(struct node *node, const struct kv_call *call, bool is_
         return;
     for (uint32_t i = 0; i <= place; i++)
         (void)kv_call_next(call, &offset, &name);
-    struct awaited_key *key = awaited_first(node, call->database, &name);
-    for (; key != NULL; key = awaited_next(key)) {
-        if (key->kind != kind_of(call->opcode) || key->doubted >= waiting->batch_first)
-            continue;
-        if (!is_sure && key->free.count > 0)
-            key->doubted = waiting->batch_last;
-        if (!serve_oldest(node, key, count))
-            return; /* when the write is applied, the key is looked at */
+    struct awaited_key *key = awaited_find(node, kind_of(call->opcode), call->database, &name);
+    if (key == NULL)
+        return;
+    if (key->kind != AWAITED_GROUPS) {
+        (void)serve_given(node, key, count, is_sure);
+        return;
     }
+    for (struct list_link *at = key->groups.next; at != &key->groups; at = at->next)
+        if (!serve_given(node, WITHIN(at, struct awaited_key, in_groups), count, is_sure))
+            return;
 }
 
 /* A transaction or script may have many calls, behind its watched keys. */
@@ -542,6 +553,9 @@ static bool look_at_key(struct node *node, struct awaited_key *key)
 {
     struct node_waiting *waiting = &node->waiting;
 
+    if (key->kind == AWAITED_GROUPS)
+        for (struct list_link *at = key->groups.next; at != &key->groups; at = at->next)
+            node_wanted_changed(node, WITHIN(at, struct awaited_key, in_groups));
     if (key->free.count > 0 && key->batch < waiting->batch_first) {
         const int64_t count = count_there(node, key);
         const uint32_t before = key->free.count;
