@@ -449,6 +449,14 @@ def a_silent_node_is_passed_over(cluster, observer, other):
     check(parse(frozen.raw())[1] == b"b", "the other one is served when its node is back")
 
 
+def a_move_feeds_the_next_wait_at_once(cluster, _observer, other):
+    clients = [begin_to_wait(other, cluster.leader(), *command) for command in
+               (("BLMOVE", "k", "l", "LEFT", "LEFT", 0), ("BLMOVE", "l", "m", "LEFT", "LEFT", 0), ("BLPOP", "m", 0))]
+    late = other.ask_all([("RPUSH", "k", "a"), ("LPOP", "l"), ("LPOP", "m")])[1:]
+    check(late == [b"$-1\r\n"] * 2, f"nothing is left for those who did not wait: {late}")
+    check(parse(clients[-1].raw()) == [b"m", b"a"], "the last one has it")
+
+
 def waits_are_served_in_turn(build):
     with Cluster(build, 3, CALM) as cluster:
         leader = cluster.start()
@@ -457,7 +465,8 @@ def waits_are_served_in_turn(build):
             for scene in (one_pop_is_logged_for_one_element,
                           no_null_while_a_key_has_elements,
                           a_write_that_brings_nothing_costs_no_turn,
-                          a_silent_node_is_passed_over):
+                          a_silent_node_is_passed_over,
+                          a_move_feeds_the_next_wait_at_once):
                 scene(cluster, observer, other)
 
 

@@ -22,6 +22,7 @@ struct waiter {
     struct wanted_home *home;
     uint64_t number;
     uint64_t after; /* the first look shows all acknowledged writes, once this entry is applied */
+    bool moves;     /* it is a BLMOVE */
     bool is_free;   /* it was looked for, and waits for an element */
     bool is_taken;  /* a call was logged for it, and is not applied yet */
     bool is_over;   /* its node wants to hear that it has ended */
@@ -177,6 +178,7 @@ static void add(struct node *node, struct wanted_home *home, const struct peer_w
     *waiter = (struct waiter){ .home = home,
                                .number = message->number,
                                .after = node->raft.commit_index,
+                               .moves = call->opcode == KV_CALL_LMOVE,
                                .want_count = count,
                                .size = size,
                                .call = (uint8_t *)(waiter->wants + count) };
@@ -421,6 +423,11 @@ static bool serve(struct node *node, struct waiter *waiter, const struct awaited
     return true;
 }
 
+static bool may_serve_behind(const struct node *node, const struct awaited_key *key)
+{
+    return key->free.count > 0 && key->doubted < node->waiting.batch_first;
+}
+
 /* How many elements the wait takes at most. */
 static int64_t most_of(const struct waiter *waiter)
 {
@@ -432,16 +439,41 @@ static int64_t most_of(const struct waiter *waiter)
     return (call.options & KV_TO_GIVEN) != 0 ? call.numbers[1] : 1;
 }
 
+static struct waiter *oldest_at(const struct awaited_key *key)
+{
+    return WITHIN(heap_first(&key->free), struct want, in_key)->waiter;
+}
+
+/* The list to which the wait moves its element, if another one is to be served there; or NULL. */
+static struct awaited_key *fed_by(const struct node *node, const struct waiter *waiter)
+{
+    struct kv_argument from, to;
+    struct kv_call call;
+    size_t offset = 0;
+
+    if (!waiter->is_taken || !waiter->moves)
+        return NULL;
+    kv_call_read(waiter->call, waiter->size, &call);
+    (void)(kv_call_next(&call, &offset, &from) && kv_call_next(&call, &offset, &to));
+    struct awaited_key *key = awaited_find(node, AWAITED_LIST, call.database, &to);
+    return key != NULL && may_serve_behind(node, key) ? key : NULL;
+}
+
 /* Serves those who have waited longest, until `count` elements are taken. A client that reads for a
  * group does mind if the key has got a value of another type. Returns false if the batch has no room
  * now. */
 static bool serve_oldest(struct node *node, struct awaited_key *key, int64_t count)
 {
     while (count > 0 && key->free.count > 0) {
-        struct waiter *waiter = WITHIN(heap_first(&key->free), struct want, in_key)->waiter;
+        struct waiter *waiter = oldest_at(key);
         if (!serve(node, waiter, key, key->kind == AWAITED_GROUP))
             return false;
         count -= waiter->is_taken ? most_of(waiter) : 0;
+        for (struct awaited_key *fed; (fed = fed_by(node, waiter)) != NULL;) {
+            waiter = oldest_at(fed);
+            if (!serve(node, waiter, fed, false))
+                return false;
+        }
     }
     return true;
 }
@@ -468,7 +500,7 @@ static uint32_t count_given(const struct kv_call *call, uint32_t *key_place)
  * writes serve nobody: they would pass over those who have waited longest. */
 static bool serve_given(struct node *node, struct awaited_key *key, uint32_t count, bool is_sure)
 {
-    if (key->free.count == 0 || key->doubted >= node->waiting.batch_first)
+    if (!may_serve_behind(node, key))
         return true;
     if (!is_sure)
         key->doubted = node->waiting.batch_last;

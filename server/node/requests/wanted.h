@@ -1,11 +1,11 @@
 /* The leader's list of the keys for whose elements clients wait, at any node (waits.h).
  *
  * When a write brings elements, the leader logs a call that takes them right behind it, in the same
- * entry: one for each element, for those who have waited longest. (Scripts come first in an entry, so
- * another one may come between.)
+ * entry: one for each element, for those who have waited longest; and behind a BLMOVE, for the wait
+ * that it feeds. (Scripts come first in an entry, so another one may come between.)
  *
- * That is done for the commands that add elements. All others are noticed when they are applied, such
- * as RENAME or the BLMOVE of another wait: the store tells which keys have changed (kv/observe.h), and the leader looks whether they
+ * That is done for the commands that add elements. All others, such as RENAME, are noticed when they
+ * are applied: the store tells which keys have changed (kv/observe.h), and the leader looks whether they
  * have elements. It also looks when a wait begins, and when a call that it has logged has found
  * nothing. Until that is applied, the wait gets no other one.
  *
