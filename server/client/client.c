@@ -140,7 +140,10 @@ static void queue_work(struct client *client)
 
 void client_wake(struct client *client)
 {
-    if (!is_linked(&client->in_work) && client_may_parse(client) && has_input(client))
+    if (is_linked(&client->in_work))
+        return;
+    if (client->is_blocked ? input_may_read_ahead(client)
+                           : client_may_parse(client) && has_input(client))
         queue_work(client);
 }
 
@@ -155,7 +158,7 @@ void client_on_ready(void *owner, uint32_t events)
     struct client *client = owner;
     if (client->is_blocked && ((events & OS_HANGUP) != 0 ||
                                ((events & OS_READABLE) != 0 && transport_has_ended(client)))) {
-        client_close(client); /* nothing reads it, so nobody else would notice */
+        client_close(client); /* at once: an element may come in this turn */
         return;
     }
     if (events & OS_HANGUP)

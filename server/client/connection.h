@@ -294,4 +294,6 @@ bool input_may_answer(struct client *client);
 
 /* Receives and parses within `budget`, and subtracts what it has used. */
 enum input_state input_run(struct client *client, struct input_budget *budget);
+/* Whether the client waits for an element, and input_run() would read what it has sent since. */
+bool input_may_read_ahead(const struct client *client);
 void input_release(struct client *client);

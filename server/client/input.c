@@ -27,6 +27,7 @@
 /* Limit for the replies to reads in one turn, all connections together: about 4 ms of copying. */
 #define READS_AT_ONCE_BYTES (8u << 20)
 #define PRESSURE_READ_BYTES 2048u /* size of one read when more than half of the memory is in use */
+#define AHEAD_BYTES_MAX (4u << 20) /* are read behind a request that waits */
 
 static size_t leftover_size(const struct client *client)
 {
@@ -566,10 +567,43 @@ static enum step run_once(struct client *client, struct input_budget *budget)
                                          : receive_shared(client, budget);
 }
 
+bool input_may_read_ahead(const struct client *client)
+{
+    const struct clients *clients = client->clients;
+
+    return client->is_blocked && client->is_readable && !client_is_gone(client) &&
+           client->input_end < AHEAD_BYTES_MAX &&
+           clients_memory(clients) + client->input_capacity < clients->memory_max / 2;
+}
+
+/* The end of a connection arrives only behind all that was sent before. So what follows a request that
+ * waits must leave the socket, or an element would be given to a client that has gone. */
+static enum input_state read_ahead(struct client *client, struct input_budget *budget)
+{
+    const size_t size = leftover_size(client);
+
+    if (client->input_start > size) { /* no sooner, so that each byte is moved about once */
+        memmove(client->input, client->input + client->input_start, size);
+        client->input_start = 0;
+        client->input_end = size;
+    }
+    while (budget->bytes > 0 && input_may_read_ahead(client) &&
+           reserve(client, client->input_end + 1, SIZE_MAX))
+        client->input_end += receive(client, client->input + client->input_end,
+                                     client->input_capacity - client->input_end, budget);
+    if (leftover_size(client) == 0)
+        input_release(client);
+    if (client->is_at_end || client->has_hung_up)
+        client_close_later(client, NULL, NULL);
+    return input_may_read_ahead(client) ? INPUT_GOES_ON : INPUT_WAITS;
+}
+
 enum input_state input_run(struct client *client, struct input_budget *budget)
 {
     if (leftover_size(client) == 0)
         client->input_need = 1;
+    if (client->is_blocked)
+        return read_ahead(client, budget);
     while (client_may_parse(client)) {
         if (budget->requests == 0)
             return INPUT_GOES_ON;

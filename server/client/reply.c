@@ -271,6 +271,7 @@ void client_begin_wait(struct client *client)
         (void)transport_has_ended(client);
     if (client->has_hung_up) /* there will be no other event */
         client_close_later(client, NULL, NULL);
+    client_wake(client);
 }
 
 bool client_is_gone(const struct client *client)

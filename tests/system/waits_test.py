@@ -374,6 +374,20 @@ def who_asks_and_hangs_up_takes_nothing(home, observer, other):
     eventually("all is there", lambda: other.value("LLEN", "k") == 30)
 
 
+def requests_behind_a_wait_hide_no_end(home, observer, other):
+    """They are more than the sockets hold. Those of a client that stays are answered."""
+    behind = [("SET", "behind", "x" * 100000)] * 10 + [("BLPOP", "none", 0.001), ("STRLEN", "behind")]
+    gone, stays = (begin_to_wait(observer, home, "BLPOP", "long", 0) for _ in range(2))
+    for client in (gone, stays):
+        client.send(b"".join(map(encode, behind)))
+    gone.close()
+    eventually("one waits", lambda: observer.ask("CLIENT", "LIST").count(b" flags=b ") == 1)
+    other.ask("RPUSH", "long", "a")
+    heard = [stays.raw() for _ in range(1 + len(behind))]
+    check([parse(heard[0]), *heard[1:]] == [[b"long", b"a"], *[b"+OK\r\n"] * 10, b"*-1\r\n", b":100000\r\n"],
+          f"it is served, and then the rest: {heard}")
+
+
 def a_long_wait_that_is_told_in_parts_spoils_no_other(home, observer, other):
     """Its client leaves before the leader has heard the whole call."""
     begin_to_wait(observer, home, "BLPOP", *(f"{i:01000}" for i in range(1000)), "0").close()
@@ -391,7 +405,7 @@ def clients_that_leave_harm_nobody(build):
         with Resp(home.client_port) as observer, Resp(leader.client_port) as other:
             for scene in (what_comes_for_who_has_left_returns, many_elements_return_in_their_order,
                           who_asks_and_hangs_up_takes_nothing,
-                          a_long_wait_that_is_told_in_parts_spoils_no_other):
+                          requests_behind_a_wait_hide_no_end, a_long_wait_that_is_told_in_parts_spoils_no_other):
                 scene(home, observer, other)
 
 
