@@ -5,6 +5,7 @@ of them die; or an error says that some are gone."""
 import os
 import subprocess
 import threading
+import time
 
 from cluster import HOST, Cluster, Workers, check, eventually, make_whole, patience, run
 from resp import Refused, Resp
@@ -129,5 +130,21 @@ def who_comes_too_late_is_told(build):
                   f"with what was asked for: {watch.lines}")
 
 
+def a_node_that_hangs_is_left_in_time(build):
+    timeout = patience(2)
+    with Cluster(build, 3) as cluster:
+        leader = cluster.start()
+        home = cluster.followers()[0]
+        with Watch(build, [home, leader], "--timeout", f"{timeout:g}") as watch, Resp(leader.client_port) as client:
+            eventually("it watches", lambda: client.ask("SET", "before", "v") and watch.lines)
+            home.pause()
+            began = time.monotonic()
+            client.ask("SET", "after", "v")
+            eventually("it goes on", lambda: watch.lines[-1][-1] == "after")
+            took = time.monotonic() - began
+            home.resume()
+            check(took < 1.5 * timeout, f"after one time-out of {timeout} s: {took:.1f} s")
+
+
 if __name__ == "__main__":
-    run(each_change_is_printed_once, who_comes_too_late_is_told, seconds=100)
+    run(each_change_is_printed_once, who_comes_too_late_is_told, a_node_that_hangs_is_left_in_time, seconds=100)
