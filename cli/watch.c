@@ -1,5 +1,6 @@
 /* Prints the changes of keys as they come: the stream raftkv.changes (kv/changes.h). If the node goes
  * away, another one goes on after the last change that was printed. */
+#include <errno.h>
 #include <inttypes.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -192,14 +193,34 @@ static int take_changes(struct watch *watch, struct change *change)
 
 /* -- The command ------------------------------------------------------------------------------- */
 
+/* Returns what follows the number of 64 bits at the front; NULL: there is none. */
+static const char *skip_number(const char *text)
+{
+    char *end;
+
+    if (*text < '0' || *text > '9')
+        return NULL;
+    errno = 0;
+    (void)strtoull(text, &end, 10);
+    return errno == 0 ? end : NULL;
+}
+
+static bool is_id(const char *text)
+{
+    const char *rest = skip_number(text);
+
+    if (rest != NULL && *rest == '-')
+        rest = skip_number(rest + 1);
+    return rest != NULL && *rest == '\0' && strlen(text) < WORD_SIZE_MAX;
+}
+
 static int begin(struct watch *watch)
 {
     const char *from = cli_value(watch->cli, OPTION_FROM);
     const char *database = cli_value(watch->cli, OPTION_DATABASE);
 
     watch->database = database != NULL ? database : "0";
-    if (from != NULL && (strspn(from, "0123456789-") != strlen(from) || *from == '-' ||
-                         *from == '\0' || strlen(from) >= WORD_SIZE_MAX))
+    if (from != NULL && !is_id(from))
         return cli_say(CLI_MISUSED, "--from: '%s' is no id of a change, such as 81231-0", from);
     (void)snprintf(watch->after, sizeof watch->after, "%s", from != NULL ? from : "");
     return watch->cli->arguments.count > 0 ? cli_read_word(watch->cli, 0, &watch->pattern) : 0;

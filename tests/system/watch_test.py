@@ -107,6 +107,9 @@ def who_comes_too_late_is_told(build):
                 code, said = late.end()
             check(code == 1 and "read all keys again and go on from" in said, f"it is told: {code}, {said}")
             last = said.split()[-1]
+            for wrong in ("1-2-3", "1-", "1--2", "9" * 20):
+                with Watch(build, [node], "--from", wrong) as misused:
+                    check(misused.end()[0] == 64, f"{wrong} is no id")
             try:
                 client.value("XREAD", "BLOCK", 0, "STREAMS", "raftkv.changes", first)
                 check(False, "a client is refused too")
