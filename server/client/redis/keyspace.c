@@ -62,12 +62,13 @@ bool clients_want_events(const struct clients *clients)
 
 void clients_tell_event(struct clients *clients, const struct kv_event *event)
 {
-    const struct kv_argument name = { (const uint8_t *)event->name, (uint32_t)strlen(event->name) };
     uint8_t bytes[CHANNEL_FRONT_MAX + KV_KEY_SIZE_MAX];
     struct kv_argument channel = { .bytes = bytes };
 
-    if ((clients->events & bits_of((uint8_t)event->type)) == 0)
+    /* Events also come for clients that wait for keys. */
+    if (!clients_want_events(clients) || (clients->events & bits_of((uint8_t)event->type)) == 0)
         return;
+    const struct kv_argument name = { (const uint8_t *)event->name, (uint32_t)strlen(event->name) };
     if ((clients->events & IN_KEYSPACE) != 0) {
         channel.size = (uint32_t)snprintf((char *)bytes, CHANNEL_FRONT_MAX,
                                           "__keyspace@%u__:", (unsigned)event->database);
