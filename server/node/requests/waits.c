@@ -117,16 +117,16 @@ void node_waits_release(struct node *node)
 
 /* -- Answers ----------------------------------------------------------------------------------- */
 
-/* Answers the client with these pieces (server/script/answer.h), or with `reply`. */
-static void answer(struct wait *wait, const struct buffer *pieces, const struct reply *reply)
+/* Answers the client with this one piece, or with `reply`. With neither, it was told the answer. */
+static void answer(struct wait *wait, const struct kv_answer *piece, const struct reply *reply)
 {
     struct client *client = wait->client;
 
     wait->client = NULL;
     client_set_mark(client, 0);
-    if (pieces != NULL && !wait->noreply) {
+    if (piece != NULL && !wait->noreply) {
         const struct kv_listener listener = client_listener(client, false);
-        answer_tell(buffer_front(pieces), pieces->size, &listener);
+        listener.tell(listener.context, piece);
     }
     client_complete(client, wait->noreply, reply);
 }
@@ -145,19 +145,18 @@ static void answer_end(struct node *node, struct wait *wait)
     const struct reply refusal = { .type = REPLY_ERROR,
                                    .error = REPLY_UNAVAILABLE,
                                    .text = stopping };
-    struct buffer pieces = { 0 };
+    static const char text[] = "UNBLOCKED client unblocked via CLIENT UNBLOCK";
+    static const struct kv_answer unblocked = { .type = KV_ANSWER_REFUSAL,
+                                                .bytes = (const uint8_t *)text,
+                                                .size = sizeof text - 1 };
+    static const struct kv_answer null = { .type = KV_ANSWER_NULL_ARRAY };
 
     if (wait->end == WAIT_STOPPED) {
         node->counters.unavailable++;
         answer(wait, NULL, &refusal);
         return;
     }
-    if (wait->end == WAIT_UNBLOCKED)
-        answer_put_error(&pieces, "UNBLOCKED client unblocked via CLIENT UNBLOCK");
-    else
-        answer_put(&pieces, &(struct kv_answer){ .type = KV_ANSWER_NULL_ARRAY });
-    answer(wait, &pieces, NULL);
-    buffer_release(&pieces);
+    answer(wait, wait->end == WAIT_UNBLOCKED ? &unblocked : &null, NULL);
 }
 
 static void answer_no_space(struct node *node, struct wait *wait, const struct peer_wait *message)
@@ -682,14 +681,15 @@ static void put_back(struct node *node, const struct kv_command *command)
     free(taken.scores);
 }
 
-/* A call for a wait of this node was applied, and `waits->answer` has its answer. */
-static void take_answer(struct node *node, const struct kv_command *command, bool is_error)
+/* A call for a wait of this node was applied. Its answer begins with `first`; see struct hearing. */
+static void take_answer(struct node *node, const struct kv_command *command,
+                        const struct kv_answer *first)
 {
-    struct node_waits *waits = &node->waits;
-    struct wait *wait = find(waits, command->sequence);
+    const bool is_error = first->type == KV_ANSWER_ERROR;
+    struct wait *wait = find(&node->waits, command->sequence);
 
     if (wait != NULL && wait->client != NULL) {
-        answer(wait, &waits->answer, NULL);
+        answer(wait, is_error ? first : NULL, NULL);
     } else if (wait != NULL && wait->end != WAIT_LEFT) {
         if (is_error)
             note_loss(node, "its key has a value of another type by now");
@@ -710,13 +710,6 @@ static void keep_number(void *context, const struct kv_answer *answer)
     int64_t *number = context;
 
     *number = answer->type == KV_ANSWER_NUMBER ? answer->number : 0;
-}
-
-static bool has_client(const struct node_waits *waits, const struct kv_command *command)
-{
-    const struct wait *wait = find(waits, command->sequence);
-
-    return wait != NULL && wait->client != NULL;
 }
 
 /* Of the key that the call takes from: the first one that exists. */
@@ -759,31 +752,60 @@ static bool is_wrong_source(const struct node *node, const struct kv_command *co
     return number == 0;
 }
 
+/* Passes on an answer that has elements. A null or an error is one piece, and may not end the wait. */
+struct hearing {
+    struct kv_listener to; /* the client, or `waits->answer` if that has gone; or none */
+    struct kv_answer first;
+    bool has_begun;
+};
+
+static bool is_null(const struct kv_answer *piece)
+{
+    return piece->type == KV_ANSWER_NULL || piece->type == KV_ANSWER_NULL_ARRAY;
+}
+
+static void pass_on(void *context, const struct kv_answer *piece)
+{
+    struct hearing *hearing = context;
+
+    if (!hearing->has_begun) {
+        hearing->has_begun = true;
+        hearing->first = *piece;
+        if (is_null(piece) || piece->type == KV_ANSWER_ERROR)
+            hearing->to.tell = NULL;
+    }
+    if (hearing->to.tell != NULL)
+        hearing->to.tell(hearing->to.context, piece);
+}
+
 bool node_apply_wait(struct node *node, const struct kv_command *command)
 {
-    struct buffer *answer = &node->waits.answer;
-    const struct kv_listener listener = { .tell = keep_piece, .context = answer };
-    struct kv_answer first;
+    struct node_waits *waits = &node->waits;
 
     if (!command->has_identity)
         return false;
     struct waiter *waiter = node_wanted_find(node, command);
-    const bool is_ours = command->client == node->waits.home && node->waits.home != 0;
+    const bool is_ours = command->client == waits->home && waits->home != 0;
     if (waiter == NULL && !is_ours)
         return false;
-    if (is_ours && !has_client(&node->waits, command))
-        node->waits.expires_unix_ms = expiry_of(node, command);
-    kv_apply(node->kv, command, &listener);
-    (void)answer_piece(buffer_front(answer), answer->size, &first);
-    const bool is_error = first.type == KV_ANSWER_ERROR;
+    const struct wait *wait = is_ours ? find(waits, command->sequence) : NULL;
+    struct hearing hearing = { .has_begun = false };
+    if (is_ours && (wait == NULL || wait->client == NULL)) {
+        waits->expires_unix_ms = expiry_of(node, command);
+        hearing.to = (struct kv_listener){ .tell = keep_piece, .context = &waits->answer };
+    } else if (is_ours && !wait->noreply) {
+        hearing.to = client_listener(wait->client, false);
+    }
+    kv_apply(node->kv, command, &(struct kv_listener){ .tell = pass_on, .context = &hearing });
+    const struct kv_answer *first = &hearing.first;
     const bool is_nothing =
-        first.type == KV_ANSWER_NULL || first.type == KV_ANSWER_NULL_ARRAY ||
-        (is_error && first.error == KV_WRONG_TYPE && is_wrong_source(node, command));
+        is_null(first) || (first->type == KV_ANSWER_ERROR && first->error == KV_WRONG_TYPE &&
+                           is_wrong_source(node, command));
     if (waiter != NULL)
         node_wanted_applied(node, waiter, !is_nothing);
     if (is_ours && !is_nothing)
-        take_answer(node, command, is_error);
-    buffer_take(answer, answer->size);
-    buffer_let_go(answer);
+        take_answer(node, command, first);
+    buffer_take(&waits->answer, waits->answer.size);
+    buffer_let_go(&waits->answer);
     return true;
 }

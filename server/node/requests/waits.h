@@ -98,7 +98,7 @@ struct node_waits {
     uint64_t term;
     uint64_t needed; /* the leader's last entry when it was asked; 0: not known yet */
 
-    struct buffer answer;    /* of the call that is applied */
+    struct buffer answer;    /* of the call that is applied, if its client has gone */
     int64_t expires_unix_ms; /* when its key was to expire before; -1: never */
 };
 
