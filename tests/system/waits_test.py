@@ -3,7 +3,6 @@
 die."""
 
 import os
-import pathlib
 import shutil
 import time
 
@@ -535,33 +534,6 @@ def a_wait_outlasts_a_time_without_a_leader(build):
             check(answer == b"*2\r\n$1\r\nk\r\n$1\r\na\r\n", f"the worker has gone on waiting: {answer}")
 
 
-def many_groups_cost_no_more_each(build):
-    """By the node's processor time, for each group that waits on one stream."""
-    def cost(node, count):
-        stream = f"stream-{count}"
-        with Resp(node.client_port, patience(20)) as client:
-            client.ask_all([("XGROUP", "CREATE", stream, group, "$", "MKSTREAM") for group in range(count)])
-            workers = [Resp(node.client_port, patience(20)) for _ in range(count)]
-            for worker in workers:
-                worker.ask("PING")
-            before = processor_ns(node)
-            for group, worker in enumerate(workers):
-                worker.send(encode(("XREADGROUP", "GROUP", group, "c", "BLOCK", 0, "STREAMS", stream, ">")))
-            client.ask("XADD", stream, "*", "a", 1)
-            check(all(worker.raw().startswith(b"*1") for worker in workers), "each group gets the entry")
-            return (processor_ns(node) - before) // count
-
-    def processor_ns(node):
-        return int(pathlib.Path(f"/proc/{node.process.pid}/schedstat").read_text().split()[0])
-
-    with Cluster(build, 1) as cluster:
-        node = cluster.start()
-        can_wait(cluster)
-        few, many = cost(node, 250), cost(node, 6000)
-        print(f"  {few} and {many} ns")
-        check(many < 3 * few, f"one of 6000 groups costs about what one of 250 does: {many} and {few} ns")
-
-
 class Producer:
     """Brings elements, each once, in all ways."""
 
@@ -639,5 +611,4 @@ def each_element_reaches_one_client(build):
 if __name__ == "__main__":
     compared = [answers_are_those_of_redis] if shutil.which("redis-server") else []
     run(*compared, clients_that_leave_harm_nobody, waits_are_served_in_turn, a_full_store_stops_no_pop,
-        a_wait_outlasts_a_time_without_a_leader, many_groups_cost_no_more_each,
-        each_element_reaches_one_client, seconds=120)
+        a_wait_outlasts_a_time_without_a_leader, each_element_reaches_one_client, seconds=120)

@@ -71,6 +71,7 @@ unit_tests = {
   'listener': [linux_libs],
   'logger': [leaf_lib],
   'members': [leaf_lib, raft_lib],
+  'node_awaited': [node_requests_lib, kv_lib, leaf_lib],
   'node_clock': [node_lib],
   'node_image': [storage_fixture, node_snapshots_lib, node_members_lib, storage_libs, kv_lib],
   'node_terms': [node_members_lib],
