@@ -12,8 +12,9 @@
 
 static void on_message(void *context, const struct kv_message *message)
 {
-    const struct node *node = context;
+    struct node *node = context;
 
+    node->commits.has_message = true;
     clients_publish(node->clients, message);
 }
 

@@ -55,6 +55,8 @@ struct node_commits {
     bool are_stalled;     /* it has not moved for NODE_STALL_ELECTIONS */
     uint64_t room_term;   /* our last term in which we knew whether a majority has room */
     uint64_t told_term;   /* our last term whose first commit was told to the followers */
+    uint64_t told_index;  /* the last commit that they were told at once */
+    bool has_message;     /* a message was applied since then */
     bool is_room_awaited; /* a write waits to learn whether a majority has room */
 };
 

@@ -409,19 +409,31 @@ static void send_to_peer(struct node *node, const struct raft_peer *peer)
     }
 }
 
-/* Tells the other nodes at once what has committed, if their clients may wait for it. The first entry of
- * our term decides what became of the requests that the last leader has left open there
- * (outcomes.h). */
+static bool others_hear_events(const struct node *node)
+{
+    for (int i = 0; i < NODE_KNOWN_MAX && node->known[i].is_used; i++)
+        if (node->known[i].is_linked && (node->known[i].summary.marks & PEER_HEARS_EVENTS) != 0)
+            return true;
+    return false;
+}
+
+/* Tells the other nodes at once what has committed, if their clients may wait for it: for an element,
+ * a message or an event. The first entry of our term decides what became of the requests that the last
+ * leader has left open there (outcomes.h). */
 static void tell_commit(struct node *node)
 {
     struct raft_event event = { .type = RAFT_TELL };
+    struct node_commits *commits = &node->commits;
     const struct raft *raft = &node->raft;
 
-    if (raft->role != RAFT_LEADER || raft->commit_index < raft->term_start_index ||
-        (node->commits.told_term == raft->term && !node->wanted.has_served))
+    if (raft->role != RAFT_LEADER || raft->commit_index < raft->term_start_index)
         return;
-    node->commits.told_term = raft->term;
-    node->wanted.has_served = false;
+    if (commits->told_term == raft->term && !node->wanted.has_served && !commits->has_message &&
+        !(commits->told_index < raft->commit_index && others_hear_events(node)))
+        return;
+    commits->told_term = raft->term;
+    commits->told_index = raft->commit_index;
+    commits->has_message = node->wanted.has_served = false;
     node_step(node, &event, NULL);
 }
 

@@ -1,5 +1,5 @@
 /* The state of a node in a few numbers. Each node sends it to the others once a second, so that any
- * of them can show the whole cluster. Nothing else depends on it. */
+ * of them can show the whole cluster. Nothing else depends on it but how soon events are told. */
 #pragma once
 
 #include <stdint.h>
@@ -13,7 +13,8 @@ enum {
     PEER_DISK_IS_SLOW = 8,     /* flushes take as long as an election timeout */
     PEER_LOOP_IS_LATE = 16,    /* its machine has delayed it for longer than a follower waits */
     PEER_COMMITS_STALLED = 32, /* it leads, and no entry commits */
-    PEER_DISK_FILLS_UP = 64    /* the disk fills up; the node still takes writes */
+    PEER_DISK_FILLS_UP = 64,   /* the disk fills up; the node still takes writes */
+    PEER_HEARS_EVENTS = 128    /* its clients do: it wants to learn of each commit at once */
 };
 
 struct peer_summary {

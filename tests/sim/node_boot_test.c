@@ -899,6 +899,46 @@ START_TEST(a_node_tells_how_it_is_however_slow_its_heartbeats)
 }
 END_TEST
 
+static void expect_soon(struct world *world, struct net_end *end, const char *text)
+{
+    char heard[256] = "";
+
+    run_for(world, 50 * MS);
+    (void)net_recv(end, heard, sizeof heard - 1);
+    ck_assert_msg(strstr(heard, text) != NULL, "'%s' has no '%s'", heard, text);
+}
+
+static const struct {
+    const char *subscribe, *cause, *told;
+} news[] = {
+    { "subscribe news\r\n", "publish news hello\r\n", "hello" },
+    { "subscribe __keyevent@0__:set\r\n", "set motto hello\r\n", "motto" },
+};
+
+START_TEST(subscribers_at_a_follower_do_not_wait_for_a_heartbeat)
+{
+    struct world *world = world_new(3, 45);
+    world->config.heartbeat_ms = 500;
+    world->config.election_ms_min = 1500;
+    world->config.election_ms_max = 3000;
+    start_all(world);
+    int leader = wait_for_leader(world);
+    struct net_end *writer = client_connect(world, leader);
+    struct net_end *subscriber = client_connect(world, (leader + 1) % 3);
+
+    client_send(writer, "ping\r\n");
+    client_send(subscriber, "ping\r\n");
+    run_for(world, 2 * S); /* until the cluster has messages */
+    client_send(subscriber, news[_i].subscribe);
+    expect_soon(world, subscriber, ":1\r\n");
+    for (int i = 0; i < 30; i++) { /* longer than from one summary to the next */
+        client_send(writer, news[_i].cause);
+        expect_soon(world, subscriber, news[_i].told);
+    }
+    world_free(world);
+}
+END_TEST
+
 /* The node and the others no longer hear each other, or do so again. */
 static void isolate(struct world *world, int slot, bool is_cut)
 {
@@ -1019,6 +1059,8 @@ int main(void)
     tcase_add_test(tests, a_start_without_descriptors_gives_up_nothing);
     tcase_add_test(tests, a_change_of_members_counts_as_no_growth);
     tcase_add_test(tests, a_node_tells_how_it_is_however_slow_its_heartbeats);
+    tcase_add_loop_test(tests, subscribers_at_a_follower_do_not_wait_for_a_heartbeat, 0,
+                        sizeof news / sizeof news[0]);
     tcase_add_test(tests, a_deposed_leader_keeps_as_much_as_it_may);
     tcase_add_test(tests, clients_speak_tls_once_the_certificate_is_there);
 

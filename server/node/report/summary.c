@@ -21,6 +21,7 @@ static uint16_t find_marks(const struct node *node)
         { node->disk.is_slow, PEER_DISK_IS_SLOW },
         { node->loop.late_since_ns != 0, PEER_LOOP_IS_LATE },
         { node->commits.are_stalled, PEER_COMMITS_STALLED },
+        { clients_want_events(node->clients), PEER_HEARS_EVENTS },
     };
     uint16_t found = 0;
 
@@ -109,6 +110,16 @@ static void keep_beat(struct node *node)
     pulse->beats[pulse->count++ % NODE_PULSES_MAX] = beat;
 }
 
+static void send_summary(struct node *node)
+{
+    const struct peer_summary summary = node_summary(node);
+
+    node->pulse.sent_marks = summary.marks;
+    for (int i = 0; i < NODE_KNOWN_MAX; i++)
+        if (node->known[i].is_linked)
+            peers_send_summary(node->peers, node->known[i].id, &summary);
+}
+
 void node_pulse_turn(struct node *node)
 {
     struct node_pulse *pulse = &node->pulse;
@@ -120,6 +131,8 @@ void node_pulse_turn(struct node *node)
         early_ms = NODE_PULSE_MS / 2;
     uint64_t least_ns = (NODE_PULSE_MS - early_ms) * NODE_NS_PER_MS;
 
+    if ((pulse->sent_marks & PEER_HEARS_EVENTS) == 0 && clients_want_events(node->clients))
+        send_summary(node); /* or the first events would wait for heartbeats */
     if (pulse->at_ns != 0 && ns < least_ns)
         return;
     if (pulse->at_ns != 0)
@@ -127,10 +140,7 @@ void node_pulse_turn(struct node *node)
     pulse->at_ns = node->now_ns;
     if (node->admin.port != NULL)
         keep_beat(node);
-    const struct peer_summary summary = node_summary(node);
-    for (int i = 0; i < NODE_KNOWN_MAX; i++)
-        if (node->known[i].is_linked)
-            peers_send_summary(node->peers, node->known[i].id, &summary);
+    send_summary(node);
 }
 
 void node_on_summary(void *context, uint32_t from, const struct peer_summary *summary)

@@ -26,6 +26,7 @@ struct node_pulse {
     struct peer_summary own;
     struct node_beat beats[NODE_PULSES_MAX]; /* a ring; second n is at n % NODE_PULSES_MAX */
     uint64_t count;
+    uint16_t sent_marks; /* of the last summary */
 };
 
 /* Once a turn: sends a summary, if it is time. */
