@@ -2,7 +2,10 @@
  * of the leader interrupts a batch, the whole batch is sent again, so a `set` may happen twice.
  *
  * An entry of a stream can be added only once, and none before it. So a batch with streams is a
- * transaction: if it finds its entries there when it is sent again, they are all there. */
+ * transaction: if it finds its entries there when it is sent again, they are all there.
+ *
+ * A collection gets its time to live when it is whole. If it expired before, the rest of its lines
+ * would make it anew, without one. */
 #include <errno.h>
 #include <inttypes.h>
 #include <stdio.h>
@@ -20,6 +23,8 @@
 #define BATCH_REQUESTS 1024
 #define BATCH_BYTES (256u << 10)
 #define PATIENCE_NS (30 * 1000000000ull) /* how long a batch is tried again */
+/* A collection that is not whole lives so much longer: it still ends if the import is stopped. */
+#define UNFINISHED_MS (24 * 3600 * 1000ull)
 
 struct import {
     struct cli *cli;
@@ -31,6 +36,8 @@ struct import {
     bool has_streams;         /* the batch has */
     struct buffer collection; /* the key of that of the last line; empty: there is none */
     uint64_t pushed;          /* elements that the lines of this list have added */
+    uint64_t ttl_ms;          /* of the collection; 0: none */
+    bool is_begun;            /* a part of it is stored: an earlier batch has its first line */
     struct pace pace;
     unsigned long first_line; /* number of the first line in the batch */
     uint64_t keys;            /* stored so far */
@@ -78,14 +85,49 @@ static void put_request(struct import *import, int count, const struct store_wor
     import->batch_requests++;
 }
 
+static void put_expiry(struct import *import, uint64_t ms)
+{
+    const struct store_word key = { buffer_front(&import->collection),
+                                    import->collection.size - 1 };
+    char text[24];
+    const int size = snprintf(text, sizeof text, "%" PRIu64, ms);
+
+    put_request(import, 3,
+                (struct store_word[]){ STORE_TEXT("PEXPIRE"), key, { text, (size_t)size } });
+}
+
+static int send_batch(struct import *import);
+
+/* A batch that is sent again may find the key expired. So one with the expiry has all elements, or
+ * none. */
+static int end_collection(struct import *import)
+{
+    if (import->ttl_ms > 0 && import->is_begun) {
+        int code = send_batch(import);
+        if (code != 0)
+            return code;
+        import->first_line = import->reader.number; /* this line was not in it */
+    }
+    if (import->ttl_ms > 0)
+        put_expiry(import, import->ttl_ms);
+    buffer_take(&import->collection, import->collection.size);
+    import->ttl_ms = 0;
+    import->is_begun = false;
+    return 0;
+}
+
+static bool is_last_collection(const struct import *import, const struct store_word *key)
+{
+    const struct buffer *last = &import->collection;
+
+    return last->size == key->size + 1 && memcmp(buffer_front(last), key->bytes, key->size) == 0;
+}
+
 /* Lines of one collection follow one another. The first one begins it anew. */
 static void begin_collection(struct import *import, const struct store_word *key)
 {
     struct buffer *last = &import->collection;
 
-    if (last->size == key->size + 1 && memcmp(buffer_front(last), key->bytes, key->size) == 0)
-        return;
-    buffer_take(last, last->size);
     if (!buffer_reserve(last, key->size + 1))
         abort();
     buffer_add(last, key->bytes, key->size);
@@ -147,7 +189,7 @@ static int add_line(struct import *import, const struct arguments *arguments,
     const bool is_set = arguments->command->run == run_set;
     const char *ttl = arguments->values[OPTION_TTL];
     char text[24];
-    uint64_t ms;
+    uint64_t ms = 0;
 
     if (arguments->count < 2)
         return refuse_line(import, "a line of an import has the value in it");
@@ -158,20 +200,19 @@ static int add_line(struct import *import, const struct arguments *arguments,
         return refuse_line(import, "--ttl is no number of seconds above 0");
     words[0] = (struct store_word){ arguments->command->name, strlen(arguments->command->name) };
     int code = read_words(import, arguments->count, arguments->words, words + 1);
+    if (code == 0 && (is_set || !is_last_collection(import, &words[1])))
+        code = end_collection(import);
     if (code != 0)
         return code;
-    struct store_word expiry[2] = { STORE_TEXT("PX"), { text, 0 } };
-    if (ttl != NULL)
-        expiry[1].size = (size_t)snprintf(text, sizeof text, "%" PRIu64, ms);
     if (is_set) {
-        words[3] = expiry[0];
-        words[4] = expiry[1];
+        words[3] = (struct store_word)STORE_TEXT("PX");
+        words[4] = (struct store_word){ text, (size_t)snprintf(text, sizeof text, "%" PRIu64, ms) };
         put_request(import, ttl != NULL ? 5 : 3, words);
         import->batch_keys++;
-        buffer_take(&import->collection, import->collection.size);
         return 0;
     }
-    begin_collection(import, &words[1]);
+    if (import->collection.size == 0)
+        begin_collection(import, &words[1]);
     import->has_streams |= arguments->command->run == run_xadd;
     if (arguments->command->run == run_rpush) {
         begin_batch_of_list(import, &words[1]);
@@ -179,7 +220,7 @@ static int add_line(struct import *import, const struct arguments *arguments,
     }
     put_request(import, 1 + arguments->count, words);
     if (ttl != NULL)
-        put_request(import, 3, (struct store_word[]){ STORE_TEXT("PEXPIRE"), words[1], expiry[1] });
+        import->ttl_ms = ms;
     return 0;
 }
 
@@ -292,6 +333,8 @@ static int send_batch(struct import *import)
     bool is_again = false;
     int code = 0;
 
+    if (import->ttl_ms > 0)
+        put_expiry(import, import->ttl_ms + UNFINISHED_MS);
     for (; import->batch_requests > 0 && code == 0; is_again = true) {
         uint64_t sent_ns = os_now_ns(cli->os);
         code = store_open(store);
@@ -314,6 +357,7 @@ static int send_batch(struct import *import)
     buffer_take(&import->batch, import->batch.size);
     import->batch_requests = import->batch_keys = 0;
     import->has_streams = false;
+    import->is_begun = import->collection.size > 0;
     import->first_line = import->reader.number + 1;
     return 0;
 }
@@ -342,7 +386,7 @@ static int take_lines(struct import *import)
             code = refuse_line(import, line_reader_reason(more));
             break;
         }
-        code = more > 0 ? take_line(import) : 0;
+        code = more > 0 ? take_line(import) : end_collection(import);
         bool is_full =
             import->batch_requests >= BATCH_REQUESTS || import->batch.size >= BATCH_BYTES;
         if (code == 0 && (is_full || more == 0)) {

@@ -384,6 +384,20 @@ def collections_are_carried_too(build):
         check(answer(new, "hash", "--content") != answer(old, "hash", "--content"), "which see one field")
 
 
+def a_collection_expires_whole(build):
+    """Also if its time is shorter than its import, or that is stopped."""
+    def lines(key, ttl):
+        return f"rpush {key} first --ttl {ttl}\n" + f"rpush {key} more\n" * 2999
+
+    with Cluster(build, 1) as cluster, Resp(cluster.start().client_port) as client:
+        eventually("lists can be stored", lambda: call(cluster, "rpush", "l", "a").returncode == 0)
+        answer(cluster, "import", input=(lines("brief", 0.001) + lines("long", 5000) + lines("last", 0.001)).encode())
+        eventually("they are gone", lambda: client.value("EXISTS", "brief", "last") == 0)
+        check(client.value("LLEN", "long") == 3000 and 0 < client.value("TTL", "long") <= 5000, "or whole, with their time")
+        check(call(cluster, "import", input=(lines("part", 5) + "nonsense\n").encode()).returncode == 64, "it is stopped")
+        check(client.value("TTL", "part") > 0, "and what it leaves does not live for ever")
+
+
 def fill_stream(port):
     """More entries than an export reads at a time; some were read by groups, acknowledged and deleted."""
     with Resp(port) as client:
@@ -468,4 +482,5 @@ def an_import_makes_the_same_store(build):
 
 run(any_bytes_go_in_and_out, keys_go_through_other_programs, exit_codes_tell_what_happened, lines_are_commands, what_is_cut_off_stays_out, an_export_is_whole_or_not_there,
     a_strange_node_does_no_harm, what_is_wrong_stands_over_the_progress, collections_are_carried_too, streams_are_carried_whole,
+    a_collection_expires_whole,
     an_import_makes_the_same_store, seconds=120)
