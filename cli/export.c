@@ -39,7 +39,8 @@ struct export
     bool is_ascii;
     bool is_shown; /* the export is printed on a terminal */
     uint64_t keys;
-    int error; /* errno of the first write that failed; 0: none */
+    bool has_mixed; /* a collection may be of no single moment */
+    int error;      /* errno of the first write that failed; 0: none */
 };
 
 static void note_errno(struct export *export)
@@ -106,11 +107,32 @@ static void write_key(void *context, const struct walk_item *item)
     note_error(export);
 }
 
+static void warn_of_mixed(void *context, const struct store_word *key)
+{
+    struct export *export = context;
+    char *name = NULL;
+    size_t size;
+    FILE *text = open_memstream(&name, &size);
+
+    if (text == NULL)
+        abort(); /* fails only if memory runs out */
+    escape_print_word(text, key->bytes, key->size, export->is_ascii);
+    if (fclose(text) != 0)
+        abort();
+    (void)cli_say(0,
+                  "key %s may lack elements, or have some twice: it is too large for one request, "
+                  "and was not seen to stay unchanged. A backup has it as of one moment",
+                  name);
+    free(name);
+    export->has_mixed = true;
+}
+
 static int write_all(struct cli *cli, struct export *export)
 {
     const struct walk keys = { .wants_values = true,
                                .is_polite = true,
                                .visit = write_key,
+                               .on_mixed = warn_of_mixed,
                                .context = export,
                                .file = export->file,
                                /* on a terminal, progress would stand between the keys */
@@ -279,9 +301,8 @@ int run_export(struct cli *cli)
     code = write_all(cli, &export);
     if (code == 0)
         tell_of_others(cli);
-    if (name == NULL)
-        return code; /* main() checks stdout for errors */
-    if (close_target(cli->os, &target, &export, code == 0) != 0 && code == 0)
+    /* main() checks stdout for errors */
+    if (name != NULL && close_target(cli->os, &target, &export, code == 0) != 0 && code == 0)
         return cli_say(CLI_NOT_DONE, "cannot write '%s': %s", name, strerror(export.error));
-    return code;
+    return code == 0 && export.has_mixed ? CLI_NO : code;
 }

@@ -2,7 +2,7 @@
 # the table of commands.
 edit_dep = dependency('libedit', required: false) # optional: it edits typed lines
 cli_lib = static_library('cli', edit_dep.found() ? 'editor_libedit.c' : 'editor_plain.c',
-  'arguments.c', 'backup.c', 'bench.c', 'check.c', 'cli.c', 'columns.c', 'command.c',
+  'arguments.c', 'backup.c', 'bench.c', 'check.c', 'cli.c', 'collection.c', 'columns.c', 'command.c',
   'connection.c', 'data.c', 'escape.c', 'export.c', 'hash.c', 'help.c', 'import.c',
   'line_reader.c', 'lines.c', 'member.c', 'new_cluster.c', 'operator.c', 'owner.c',
   'pace.c', 'places.c', 'progress.c',

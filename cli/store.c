@@ -188,8 +188,7 @@ static bool greet(struct store *store, bool *wants_password)
     }
     answers = answers && take_answers(store, deadline_ns, 1, &answer);
     /* The user may have no right to PING. */
-    bool is_denied = answers && answer.type == STORE_ERROR && answer.size > 7 &&
-                     memcmp(answer.bytes, "NOPERM ", 7) == 0;
+    bool is_denied = answers && store_is_denied(&answer);
     *wants_password = answers && answer.type == STORE_ERROR && !is_denied &&
                       !connection_find_fault(&store->connection, &fault);
     return answers && (answer.type == STORE_WORD || is_denied);
@@ -388,6 +387,20 @@ bool store_is_cut_off(const struct store_answer *error)
 bool store_is_of_type(const struct store_answer *error)
 {
     return error->type == STORE_ERROR && begins_with(error, "WRONGTYPE");
+}
+
+bool store_is_gone(const struct store_answer *error)
+{
+    static const char no_key[] = "ERR no such key";
+
+    return error->type == STORE_ERROR &&
+           (begins_with(error, "WRONGTYPE") || begins_with(error, "NOGROUP") ||
+            (error->size == sizeof no_key - 1 && memcmp(error->bytes, no_key, error->size) == 0));
+}
+
+bool store_is_denied(const struct store_answer *error)
+{
+    return error->type == STORE_ERROR && begins_with(error, "NOPERM");
 }
 
 bool store_wants_less(const struct store_answer *error)

@@ -93,6 +93,10 @@ int store_refused(const struct store *store, const struct store_answer *error);
 bool store_is_cut_off(const struct store_answer *error);
 /* Whether it is the error for a key with a value of another type: a hash or a set. */
 bool store_is_of_type(const struct store_answer *error);
+/* Whether what the request is about was deleted or replaced: a collection, or a group of a stream. */
+bool store_is_gone(const struct store_answer *error);
+/* Whether the user has no right to it. */
+bool store_is_denied(const struct store_answer *error);
 /* Whether the answer would be too long, or too much work. */
 bool store_wants_less(const struct store_answer *error);
 /* Whether the same request may succeed later. */

@@ -2,10 +2,21 @@
 
 #include <inttypes.h>
 #include <stdio.h>
+#include <stdlib.h>
 
 #include "cli/words.h"
 
 #define NUMBER_SIZE 24
+#define STREAM_ID_SIZE 44
+
+enum stream_stage { STREAM_ENTRIES, STREAM_STATE, STREAM_GROUP, STREAM_PENDING, STREAM_OVER };
+
+struct stream_parts {
+    enum stream_stage stage;
+    char after[STREAM_ID_SIZE]; /* the last id that was read in this stage; "": none */
+    struct buffer ids;          /* three words: last id, entries added, highest deleted id */
+    struct buffer groups;       /* that are left, three words each: name, last id, entries read */
+};
 
 struct reader {
     struct stream_parts *parts;
@@ -154,7 +165,7 @@ static bool read_entries(struct reader *reader, uint32_t most)
 /* -- The stream and its groups ----------------------------------------------------------------- */
 
 /* Places in the answer of XINFO STREAM, and in that of XINFO GROUPS about one of them. */
-enum { LAST_ID = 7, DELETED_ID = 9, ENTRIES_ADDED = 11, STREAM_FACTS = 16, STREAM_ANSWERS = 20 };
+enum { LAST_ID = 7, DELETED_ID = 9, ENTRIES_ADDED = 11, STREAM_FACTS = 14, STREAM_ANSWERS = 20 };
 enum { GROUP_NAME = 1, GROUP_LAST_ID = 7, GROUP_READ = 9, GROUP_ANSWERS = 12 };
 
 /* XADD makes an empty stream if it keeps no entry. */
@@ -168,23 +179,45 @@ static void make_empty(struct reader *reader)
     end_command(reader, begin);
 }
 
-static bool read_head(struct reader *reader)
+/* Adds what follows the entries. */
+static void set_ids(struct reader *reader)
 {
-    struct store_answer facts[STREAM_ANSWERS];
+    static const char *const names[] = { "entriesadded", "maxdeletedid", NULL };
+    size_t at = 0;
 
-    store_ask(reader->store, 3,
-              (struct store_word[]){ STORE_TEXT("XINFO"), STORE_TEXT("STREAM"), reader->key });
-    if (!take_all(reader, STREAM_FACTS, facts))
-        return false;
     if (reader->parts->after[0] == '\0')
         make_empty(reader);
     const size_t begin = begin_command(reader, "xsetid", NULL);
-    add_answer(reader->commands, &facts[LAST_ID]);
-    add_text(reader, "entriesadded");
-    add_answer(reader->commands, &facts[ENTRIES_ADDED]);
-    add_text(reader, "maxdeletedid");
-    add_answer(reader->commands, &facts[DELETED_ID]);
+    for (size_t i = 0; i < sizeof names / sizeof names[0]; i++) {
+        const struct store_word word = words_next(buffer_front(&reader->parts->ids), &at);
+        add(reader, word.bytes, word.size);
+        if (names[i] != NULL)
+            add_text(reader, names[i]);
+    }
     end_command(reader, begin);
+}
+
+/* Reads the beginning of an answer to XINFO STREAM, and keeps what set_ids() needs. */
+static bool take_ids(struct reader *reader)
+{
+    struct buffer *ids = &reader->parts->ids;
+    struct store_answer facts[STREAM_FACTS];
+
+    if (!take_all(reader, STREAM_FACTS, facts))
+        return false;
+    add_answer(ids, &facts[LAST_ID]);
+    add_answer(ids, &facts[ENTRIES_ADDED]);
+    add_answer(ids, &facts[DELETED_ID]);
+    return true;
+}
+
+static bool read_head(struct reader *reader)
+{
+    store_ask(reader->store, 3,
+              (struct store_word[]){ STORE_TEXT("XINFO"), STORE_TEXT("STREAM"), reader->key });
+    if (!take_ids(reader))
+        return false;
+    set_ids(reader);
     return skip(reader, STREAM_ANSWERS - STREAM_FACTS);
 }
 
@@ -257,7 +290,7 @@ static bool read_consumer(struct reader *reader)
     return skip(reader, facts - 2);
 }
 
-static bool read_group(struct reader *reader)
+static void create_group(struct reader *reader)
 {
     const struct group group = first_group(reader->parts);
     const size_t begin = begin_of_group(reader, "xgroup create", NULL);
@@ -268,14 +301,26 @@ static bool read_group(struct reader *reader)
         add(reader, group.read.bytes, group.read.size);
     }
     end_command(reader, begin);
-    store_ask(reader->store, 4,
-              (struct store_word[]){ STORE_TEXT("XINFO"), STORE_TEXT("CONSUMERS"), reader->key,
-                                     group.name });
+}
+
+static bool read_consumers(struct reader *reader)
+{
     if (!take(reader, STORE_ARRAY))
         return false;
     for (int64_t left = reader->answer->number; left > 0; left--)
         if (!read_consumer(reader))
             return false;
+    return true;
+}
+
+static bool read_group(struct reader *reader)
+{
+    create_group(reader);
+    store_ask(reader->store, 4,
+              (struct store_word[]){ STORE_TEXT("XINFO"), STORE_TEXT("CONSUMERS"), reader->key,
+                                     first_group(reader->parts).name });
+    if (!read_consumers(reader))
+        return false;
     reader->parts->stage = STREAM_PENDING;
     reader->parts->after[0] = '\0';
     return true;
@@ -364,54 +409,166 @@ static bool read_pending(struct reader *reader, uint32_t most)
 
 /* -- Parts ------------------------------------------------------------------------------------- */
 
-/* Whether the stream or the group was deleted meanwhile. */
-static bool is_gone(const struct store_answer *error)
+static bool read_part(struct reader *reader, uint32_t most)
 {
-    static const char *const texts[] = { "NOGROUP", "WRONGTYPE", "ERR no such key" };
-
-    for (size_t i = 0; i < sizeof texts / sizeof texts[0] && error->type == STORE_ERROR; i++)
-        if (error->size >= strlen(texts[i]) &&
-            memcmp(error->bytes, texts[i], strlen(texts[i])) == 0)
-            return true;
-    return false;
-}
-
-bool stream_parts_read(struct stream_parts *parts, struct store *store,
-                       const struct store_word *key, uint32_t most, struct buffer *commands,
-                       struct store_answer *error)
-{
-    struct reader reader = { parts, store, *key, commands, error };
-    bool is_read = true;
-
-    switch (parts->stage) {
+    switch (reader->parts->stage) {
     case STREAM_ENTRIES:
-        is_read = read_entries(&reader, most);
-        break;
+        return read_entries(reader, most);
     case STREAM_STATE:
-        is_read = read_state(&reader);
-        break;
+        return read_state(reader);
     case STREAM_GROUP:
-        is_read = read_group(&reader);
-        break;
+        return read_group(reader);
     case STREAM_PENDING:
-        is_read = read_pending(&reader, most);
-        break;
+        return read_pending(reader, most);
     case STREAM_OVER:
         break;
     }
-    parts->has_begun |= is_read && commands->size > 0;
-    if (is_read || !is_gone(error))
-        return is_read;
-    *error = (struct store_answer){ .type = STORE_NOTHING };
-    if (parts->stage < STREAM_GROUP)
-        parts->stage = STREAM_OVER;
-    else
-        end_group(parts);
-    return false;
+    return true;
 }
 
-void stream_parts_release(struct stream_parts *parts)
+static void release(struct stream_parts *parts)
 {
+    buffer_release(&parts->ids);
     buffer_release(&parts->groups);
-    *parts = (struct stream_parts){ .stage = STREAM_ENTRIES };
+}
+
+bool stream_parts_read(struct store *store, const struct store_word *key, uint32_t most,
+                       struct buffer *commands, struct store_answer *error)
+{
+    struct stream_parts parts = { .stage = STREAM_ENTRIES };
+    struct buffer part = { 0 };
+    struct reader reader = { &parts, store, *key, &part, error };
+
+    while (parts.stage != STREAM_OVER && read_part(&reader, most)) {
+        if (part.size == 0)
+            continue;
+        if (!buffer_reserve(commands, part.size))
+            abort();
+        buffer_add(commands, buffer_front(&part), part.size);
+        buffer_take(&part, part.size);
+    }
+    buffer_release(&part);
+    release(&parts);
+    return parts.stage == STREAM_OVER;
+}
+
+/* -- All at once ------------------------------------------------------------------------------- */
+
+/* Places in what XINFO STREAM FULL tells of a group. Its pending entries and its consumers follow. */
+enum { FULL_NAME = 1, FULL_LAST_ID = 3, FULL_READ = 5, FULL_FACTS = 11 };
+
+struct id {
+    uint64_t ms, number;
+};
+
+/* The text ends with a NUL, or with the CR of its answer. */
+static struct id id_of(const void *text)
+{
+    char *dash;
+    const uint64_t ms = strtoull(text, &dash, 10);
+
+    return (struct id){ ms, *dash == '-' ? strtoull(dash + 1, NULL, 10) : 0 };
+}
+
+static int compare_ids(const void *one, const void *other)
+{
+    struct id a, b;
+
+    memcpy(&a, one, sizeof a);
+    memcpy(&b, other, sizeof b);
+    return a.ms != b.ms ? (a.ms > b.ms) - (a.ms < b.ms)
+                        : (a.number > b.number) - (a.number < b.number);
+}
+
+/* Reads the name of a fact, and the beginning of its array. */
+static bool take_named_array(struct reader *reader)
+{
+    return take(reader, STORE_BYTES) && take(reader, STORE_ARRAY);
+}
+
+/* `entries` gets the id of each, in their order. */
+static bool take_full_entries(struct reader *reader, struct buffer *entries)
+{
+    if (!take_named_array(reader))
+        return false;
+    for (int64_t left = reader->answer->number; left > 0; left--) {
+        if (!read_entry(reader, reader->parts->after))
+            return false;
+        const struct id id = id_of(reader->parts->after);
+        if (!buffer_reserve(entries, sizeof id))
+            abort();
+        buffer_add(entries, &id, sizeof id);
+    }
+    return true;
+}
+
+/* Claims those that still have an entry. The answer has the time of their delivery, not for how long
+ * they have been idle. */
+static bool take_full_pending(struct reader *reader, const struct buffer *entries)
+{
+    const int64_t now_ms = (int64_t)os_wall_ms(reader->store->cli->os);
+    struct store_answer told[PENDING_ANSWERS];
+    char idle[NUMBER_SIZE], times[NUMBER_SIZE];
+
+    if (!take(reader, STORE_ARRAY))
+        return false;
+    for (int64_t left = reader->answer->number; left > 0; left--) {
+        if (!take_all(reader, PENDING_ANSWERS, told))
+            return false;
+        const struct id id = id_of(told[PENDING_ID].bytes);
+        const int64_t at_ms = told[PENDING_IDLE].number;
+        if (entries->size > 0 && bsearch(&id, buffer_front(entries), entries->size / sizeof id,
+                                         sizeof id, compare_ids) != NULL)
+            claim(reader, (struct store_word[]){
+                              { told[PENDING_ID].bytes, told[PENDING_ID].size },
+                              { told[PENDING_CONSUMER].bytes, told[PENDING_CONSUMER].size },
+                              print(at_ms < now_ms ? now_ms - at_ms : 0, idle),
+                              print(told[PENDING_TIMES].number, times) });
+    }
+    return true;
+}
+
+static bool take_full_group(struct reader *reader, const struct buffer *entries)
+{
+    struct buffer *groups = &reader->parts->groups;
+    struct store_answer facts[FULL_FACTS];
+
+    if (!take_all(reader, FULL_FACTS, facts))
+        return false;
+    buffer_take(groups, groups->size);
+    add_answer(groups, &facts[FULL_NAME]);
+    add_answer(groups, &facts[FULL_LAST_ID]);
+    add_answer(groups, &facts[FULL_READ]);
+    create_group(reader);
+    return take_full_pending(reader, entries) && take(reader, STORE_BYTES) &&
+           read_consumers(reader);
+}
+
+static bool take_full(struct reader *reader, struct buffer *entries)
+{
+    if (!take_ids(reader) || !take_full_entries(reader, entries))
+        return false;
+    set_ids(reader);
+    if (!take_named_array(reader))
+        return false;
+    for (int64_t left = reader->answer->number; left > 0; left--)
+        if (!take_full_group(reader, entries))
+            return false;
+    return true;
+}
+
+bool stream_parts_read_at_once(struct store *store, const struct store_word *key,
+                               struct buffer *commands, struct store_answer *error)
+{
+    struct stream_parts parts = { .stage = STREAM_ENTRIES };
+    struct reader reader = { &parts, store, *key, commands, error };
+    struct buffer entries = { 0 };
+
+    store_ask(store, 6,
+              (struct store_word[]){ STORE_TEXT("XINFO"), STORE_TEXT("STREAM"), *key,
+                                     STORE_TEXT("FULL"), STORE_TEXT("COUNT"), STORE_TEXT("0") });
+    const bool is_read = take_full(&reader, &entries);
+    buffer_release(&entries);
+    release(&parts);
+    return is_read;
 }

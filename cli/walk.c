@@ -1,18 +1,15 @@
 #include "cli/walk.h"
 
-#include <inttypes.h>
 #include <stdio.h>
-#include <stdlib.h>
 #include <string.h>
 
+#include "cli/collection.h"
 #include "cli/pace.h"
 #include "cli/progress.h"
 #include "cli/store.h"
-#include "cli/stream_parts.h"
 #include "cli/words.h"
 
 #define KEYS_AT_ONCE "1024"
-#define ELEMENTS_BEGIN 1024
 #define GROUP_BYTES (1u << 20) /* the approximate size of the values that are requested together */
 #define GROUP_BEGIN 16
 #define CURSOR_SIZE_MAX 24
@@ -26,11 +23,9 @@ struct walker {
     /* The keys of the current step that were not visited yet, each after its size. */
     struct buffer keys;
     uint32_t key_count;
-    /* Those of collections, which come after the strings; and where to go on in the first. */
+    /* Those of collections, which come after the strings; and what is read of the first. */
     struct buffer collections;
-    char element_cursor[CURSOR_SIZE_MAX];
-    struct stream_parts stream;
-    uint32_t elements;  /* how many are requested at a time */
+    struct collection collection;
     uint64_t done, all; /* how many keys were visited, and how many there are */
     uint32_t group;     /* how many values are requested together */
     uint64_t group_bytes;
@@ -47,10 +42,11 @@ static int try_again(struct walker *walker, const struct store_answer *error)
 {
     const struct cli *cli = walker->cli;
     bool is_over = os_now_ns(cli->os) - walker->moved_ns > PATIENCE * cli->timeout_ns;
+    uint32_t *page = &walker->collection.page;
     char reason[CONNECTION_REASON_MAX];
 
-    if (error != NULL && store_wants_less(error) && walker->elements > 1) {
-        walker->elements = walker->elements > 8 ? walker->elements / 8 : 1;
+    if (error != NULL && store_wants_less(error) && *page > 1) {
+        *page = *page > 8 ? *page / 8 : 1;
         store_leave(walker->store);
         return STEP_AGAIN;
     }
@@ -155,8 +151,10 @@ static int take_value(struct walker *walker)
 static int take_group(struct walker *walker)
 {
     uint32_t count = walker->group < walker->key_count ? walker->group : walker->key_count;
-    int code = 0;
 
+    int code = store_open(walker->store);
+    if (code != 0)
+        return code;
     walker->group_bytes = 0;
     for (size_t at = 0, i = 0; i < count; i++) {
         const struct store_word key = words_next(buffer_front(&walker->keys), &at);
@@ -171,118 +169,11 @@ static int take_group(struct walker *walker)
     return code;
 }
 
-static int take_values(struct walker *walker)
-{
-    int code = 0;
-
-    while (walker->key_count > 0 && code == 0)
-        code = take_group(walker);
-    return code;
-}
-
 /* -- Reading collections ----------------------------------------------------------------------- */
-
-static const struct {
-    const char *type, *command;
-} kinds[] = {
-    [WALK_HASH] = { "hash", "HSCAN" },  [WALK_SET] = { "set", "SSCAN" },
-    [WALK_LIST] = { "list", "LRANGE" }, [WALK_SORTED_SET] = { "zset", "ZSCAN" },
-    [WALK_STREAM] = { "stream", NULL },
-};
-
-/* Reads the type and the time to live of a collection. Type WALK_STRING: it is none any more. */
-static int take_head(struct walker *walker, const struct store_word *key, struct walk_item *item)
-{
-    struct store_answer type, ttl;
-
-    store_ask(walker->store, 2, (struct store_word[]){ STORE_TEXT("TYPE"), *key });
-    store_ask(walker->store, 2, (struct store_word[]){ STORE_TEXT("PTTL"), *key });
-    if (!store_answer(walker->store, &type))
-        return try_again(walker, NULL);
-    if (type.type == STORE_ERROR)
-        return try_again(walker, &type);
-    item->type = WALK_STRING;
-    for (int i = WALK_HASH; i <= WALK_STREAM; i++)
-        if (type.size == strlen(kinds[i].type) && memcmp(type.bytes, kinds[i].type, type.size) == 0)
-            item->type = (enum walk_type)i;
-    if (!store_answer(walker->store, &ttl))
-        return try_again(walker, NULL);
-    if (ttl.type == STORE_ERROR)
-        return try_again(walker, &ttl);
-    item->ttl_ms = ttl.number;
-    return 0;
-}
-
-/* Of a list, the cursor is the place of the next element. */
-static int take_places(struct walker *walker, const struct store_answer *answer,
-                       struct buffer *elements, char cursor[CURSOR_SIZE_MAX])
-{
-    uint64_t next = strtoull(walker->element_cursor, NULL, 10) + walker->elements;
-    struct store_answer element;
-
-    if (answer->number == walker->elements)
-        (void)snprintf(cursor, CURSOR_SIZE_MAX, "%" PRIu64, next);
-    for (int64_t left = answer->number; left > 0; left--) {
-        if (!store_answer(walker->store, &element))
-            return try_again(walker, NULL);
-        words_add(elements, element.bytes, element.size);
-    }
-    return 0;
-}
-
-static void ask_for_elements(struct walker *walker, const struct walk_item *item)
-{
-    const uint64_t place = strtoull(walker->element_cursor, NULL, 10);
-    const char *command = kinds[item->type].command;
-    char number[CURSOR_SIZE_MAX];
-    struct store_word words[] = {
-        { command, strlen(command) },
-        { item->key, item->key_size },
-        { walker->element_cursor, strlen(walker->element_cursor) },
-        STORE_TEXT("COUNT"),
-        { number, 0 },
-    };
-    const bool is_list = item->type == WALK_LIST;
-
-    words[4].size = (size_t)snprintf(number, sizeof number, "%" PRIu64,
-                                     is_list ? place + walker->elements - 1 : walker->elements);
-    if (is_list)
-        words[3] = words[4];
-    store_ask(walker->store, is_list ? 4 : 5, words);
-}
-
-/* Reads the next elements, and the cursor after them. */
-static int take_elements(struct walker *walker, const struct walk_item *item,
-                         struct buffer *elements, char cursor[CURSOR_SIZE_MAX])
-{
-    struct store_answer answer;
-
-    ask_for_elements(walker, item);
-    if (!store_answer(walker->store, &answer))
-        return try_again(walker, NULL);
-    if (store_is_of_type(&answer))
-        return 0; /* it has just become something else */
-    if (answer.type != STORE_ARRAY)
-        return try_again(walker, &answer);
-    if (item->type == WALK_LIST)
-        return take_places(walker, &answer, elements, cursor);
-    if (!store_answer(walker->store, &answer))
-        return try_again(walker, NULL);
-    (void)snprintf(cursor, CURSOR_SIZE_MAX, "%.*s", (int)answer.size, (const char *)answer.bytes);
-    if (!store_answer(walker->store, &answer))
-        return try_again(walker, NULL);
-    for (int64_t left = answer.number; left > 0; left--) {
-        if (!store_answer(walker->store, &answer))
-            return try_again(walker, NULL);
-        words_add(elements, answer.bytes, answer.size);
-    }
-    return 0;
-}
 
 static void visit_elements(struct walker *walker, struct walk_item *item,
                            const struct buffer *elements)
 {
-    item->place = strtoull(walker->element_cursor, NULL, 10);
     for (size_t at = 0; at < elements->size; item->is_first = false, item->place++) {
         const struct store_word name = words_next(buffer_front(elements), &at);
         item->name = name.bytes;
@@ -312,64 +203,60 @@ static void visit_commands(struct walker *walker, struct walk_item *item,
     }
 }
 
-/* Visits the next part of a stream. */
-static int take_stream(struct walker *walker, struct walk_item *item)
+static void visit_collection(struct walker *walker, const struct store_word *key)
 {
-    const struct store_word key = { item->key, item->key_size };
-    struct stream_parts *parts = &walker->stream;
-    struct buffer commands = { 0 };
-    struct store_answer error;
-    int code = 0;
+    const struct collection *collection = &walker->collection;
+    struct walk_item item = { .key = key->bytes,
+                              .key_size = key->size,
+                              .type = collection->type,
+                              .ttl_ms = collection->ttl_ms,
+                              .is_first = true };
 
-    item->is_first = !parts->has_begun;
-    if (stream_parts_read(parts, walker->store, &key, walker->elements, &commands, &error))
-        visit_commands(walker, item, &commands);
-    else
-        code = try_again(walker, error.type == STORE_ERROR ? &error : NULL);
-    buffer_release(&commands);
-    return code;
+    if (collection->is_mixed && walker->walk->on_mixed != NULL)
+        walker->walk->on_mixed(walker->walk->context, key);
+    if (collection->type == WALK_STRING) {
+        words_add(&walker->keys, key->bytes, key->size);
+        walker->key_count++;
+    } else if (collection->type == WALK_STREAM) {
+        visit_commands(walker, &item, &collection->words);
+    } else {
+        visit_elements(walker, &item, &collection->words);
+    }
 }
 
-/* Visits some elements of the first collection, and drops it after the last. So each is visited
- * once, even if the node goes away. */
+/* Tries to read the first collection. Once it is read, visits and drops it. So each is visited once,
+ * even if the node goes away. */
 static int take_collection(struct walker *walker)
 {
-    struct buffer elements = { 0 };
-    char cursor[CURSOR_SIZE_MAX] = "0";
+    struct collection *collection = &walker->collection;
+    const size_t size_before = collection->size_max;
     size_t key_size = 0;
     const struct store_word key = words_next(buffer_front(&walker->collections), &key_size);
-    struct walk_item item = { .key = key.bytes,
-                              .key_size = key.size,
-                              .is_first = strcmp(walker->element_cursor, "0") == 0 };
-    bool is_over = true;
+    struct store_answer error;
 
-    int code = take_head(walker, &key, &item);
-    if (code == 0 && item.type == WALK_STREAM) {
-        code = take_stream(walker, &item);
-        is_over = walker->stream.stage == STREAM_OVER;
-    } else if (code == 0 && item.type != WALK_STRING) {
-        code = take_elements(walker, &item, &elements, cursor);
-        is_over = strcmp(cursor, "0") == 0;
-    }
-    if (code == 0) {
-        visit_elements(walker, &item, &elements);
-        memcpy(walker->element_cursor, cursor, sizeof walker->element_cursor);
-    }
-    if (code == 0 && is_over) {
+    int code = store_open(walker->store);
+    if (code != 0)
+        return code;
+    const bool is_tried = collection_try(collection, walker->store, &key, &error);
+    if (is_tried || collection->size_max > size_before)
+        walker->moved_ns = os_now_ns(walker->cli->os);
+    if (!is_tried)
+        return try_again(walker, error.type == STORE_ERROR ? &error : NULL);
+    if (collection->is_read) {
+        visit_collection(walker, &key);
         buffer_take(&walker->collections, key_size);
-        stream_parts_release(&walker->stream);
-        walker->elements = ELEMENTS_BEGIN;
+        collection_release(collection);
     }
-    buffer_release(&elements);
-    return code;
+    return 0;
 }
 
-static int take_collections(struct walker *walker)
+/* A key may become a string after it was found to be a collection. */
+static int take_values(struct walker *walker)
 {
     int code = 0;
 
-    while (walker->collections.size > 0 && code == 0)
-        code = take_collection(walker);
+    while (walker->key_count + walker->collections.size > 0 && code == 0)
+        code = walker->key_count > 0 ? take_group(walker) : take_collection(walker);
     return code;
 }
 
@@ -408,15 +295,13 @@ static int go_on(struct walker *walker)
         code = take_keys(walker);
     if (code == 0 && walker->walk->wants_values)
         code = take_values(walker);
-    if (code == 0 && walker->walk->wants_values)
-        code = take_collections(walker);
     else if (code == 0)
         visit_keys(walker);
     if (code == 0) {
         memcpy(walker->cursor, walker->next_cursor, sizeof walker->cursor);
         walker->moved_ns = os_now_ns(walker->cli->os);
     }
-    if (walker->walk->is_polite)
+    if (walker->walk->is_polite && (code != 0 || strcmp(walker->cursor, "0") != 0))
         pace_rest(&walker->pace, os_now_ns(walker->cli->os) - began_ns - walker->visits_ns);
     return code;
 }
@@ -434,8 +319,7 @@ int walk(struct cli *cli, const struct walk *walk)
                              .store = store_of(cli),
                              .walk = walk,
                              .cursor = "0",
-                             .element_cursor = "0",
-                             .elements = ELEMENTS_BEGIN,
+                             .collection = { .page = COLLECTION_PAGE },
                              .group = GROUP_BEGIN,
                              .moved_ns = os_now_ns(cli->os) };
     struct progress progress;
@@ -453,6 +337,6 @@ int walk(struct cli *cli, const struct walk *walk)
     progress_end(&progress);
     buffer_release(&walker.keys);
     buffer_release(&walker.collections);
-    stream_parts_release(&walker.stream);
+    collection_release(&walker.collection);
     return code == STEP_AGAIN ? 0 : code;
 }

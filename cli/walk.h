@@ -1,9 +1,9 @@
 /* Visits all keys of the store in no particular order. A key that exists during the whole walk is
- * visited once. A collection is visited element by element, one after the other; a stream as the
- * commands that make it (cli/stream_parts.h).
+ * visited once. A collection is visited as it was at one moment (cli/collection.h), element by
+ * element; a stream as the commands that make it (cli/stream_parts.h).
  *
- * Memory is bounded by one answer and about a thousand keys. If the node goes away, the walk
- * continues with another one. */
+ * Memory is bounded by one value or collection, and about a thousand keys. If the node goes away,
+ * the walk continues with another one. */
 #pragma once
 
 #include <stdint.h>
@@ -39,6 +39,8 @@ struct walk {
     bool wants_values;
     bool is_polite; /* pauses, so that the nodes have most of their time for others */
     void (*visit)(void *context, const struct walk_item *item);
+    /* Called before a collection whose elements may be of different moments; NULL: ignored. */
+    void (*on_mixed)(void *context, const struct store_word *key);
     void *context;
     /* the output of `visit`: the walk ends early if writing fails; NULL: none */
     FILE *file;

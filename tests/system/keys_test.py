@@ -446,6 +446,69 @@ def streams_are_carried_whole(build):
                 check(ours.ask(*command) == theirs.ask(*command), f"{command} is answered the same")
 
 
+def export_beside(cluster, change):
+    """`change` is called with a client of its own before each piece of requests that the export sends."""
+    port = cluster.nodes[0].client_port
+
+    def pass_on(connection):
+        with socket.create_connection((HOST, port)) as node, Resp(port) as other:
+            while True:
+                for end in select.select([connection, node], [], [])[0]:
+                    if not (said := end.recv(1 << 20)):
+                        return
+                    if end is connection:
+                        change(other, said)
+                    (connection if end is node else node).sendall(said)
+    file = cluster.directory / "export"
+    return at_false_node(cluster.build, pass_on, "export", str(file)), file.read_text()
+
+
+def what_changes_is_exported_as_of_one_moment(build):
+    with Cluster(build, 1, None, {"ValueBytes": 65536, "OutputBytes": 4 << 20}) as cluster, \
+            Resp(cluster.start().client_port) as client:
+        eventually("lists can be stored", lambda: call(cluster, "rpush", "queue", "0").returncode == 0)
+        client.ask("RPUSH", "queue", *range(1, 3000))
+        client.ask("SADD", "set", *range(3000))
+        client.ask("ZADD", "ranks", *[i // 2 for i in range(6000)])
+        client.ask("HSET", "hash", *[i // 2 for i in range(6000)])
+        client.ask("EXPIRE", "hash", 5000)
+        fill_stream(cluster.nodes[0].client_port)
+        client.ask("DEL", "large")
+        quiet = answer(cluster, "export")
+
+        def renew(other, said):
+            if b"MULTI" in said:
+                key = said.split(b"\r\n")[7]
+                other.ask_all([["RENAME", key, "aside"], ["RENAME", "aside", key]])
+        done, text = export_beside(cluster, renew)
+        check(done.returncode == 0 and content(text) == content(quiet), f"one request tells what pages do: {done}")
+
+        def work(other, said):
+            if b"LRANGE" in said:
+                other.ask("LMOVE", "queue", "queue", "LEFT", "RIGHT")
+            if b"XRANGE" in said and b"COUNT" in said:
+                other.ask("XADD", "jobs", "MAXLEN", 1450, "*", "a", "b")
+        done, text = export_beside(cluster, work)
+        check(done.returncode == 0 and sorted(map(int, re.findall("rpush queue (.*)", text))) == list(range(3000)),
+              f"a queue has each element once: {done}")
+        check(text.count("xadd jobs ") == 1450, "and a stream its length")
+
+        done, text = export_beside(cluster, lambda other, said: b"SSCAN" in said and other.ask("SET", "set", "string"))
+        check(done.returncode == 0 and "\nset set string\n" in text, f"a key may change its type: {done}")
+
+        client.ask("DEL", "set", "ranks", "hash", "jobs", "none")
+        client.ask("RPUSH", "queue", *["x" * 50000] * 90)
+        answer(cluster, "export")
+        done, text = export_beside(cluster, work)
+        check(done.returncode == 1 and re.fullmatch(b"raftkv: key queue may lack elements.*\n", done.stderr),
+              f"what is too large for one request is named: {done}")
+        check(text.endswith("# end: 1 keys\n"), "and the export is kept")
+
+        client.ask("LTRIM", "queue", 0, 1100)
+        client.value("ACL", "SETUSER", "default", "-@transaction")
+        check(answer(cluster, "export").count("rpush queue ") == 1101, "a user may do without transactions")
+
+
 def an_import_makes_the_same_store(build):
     """Also when the leader dies in the middle of it."""
     chance = random.Random(seed_of_run())
@@ -482,5 +545,5 @@ def an_import_makes_the_same_store(build):
 
 run(any_bytes_go_in_and_out, keys_go_through_other_programs, exit_codes_tell_what_happened, lines_are_commands, what_is_cut_off_stays_out, an_export_is_whole_or_not_there,
     a_strange_node_does_no_harm, what_is_wrong_stands_over_the_progress, collections_are_carried_too, streams_are_carried_whole,
-    a_collection_expires_whole,
+    a_collection_expires_whole, what_changes_is_exported_as_of_one_moment,
     an_import_makes_the_same_store, seconds=120)
