@@ -209,6 +209,8 @@ struct kv_listener client_listener(struct client *client, bool is_old);
  * (redis/refusals.c). */
 void client_note_refused(const struct client *client, const struct kv_argument *arguments,
                          uint32_t count, const char *error);
+/* The same for a call or a script that has reached a limit of the node. */
+void client_note_limit(const struct client *client, const struct kv_call *call, const char *error);
 
 /* The mark of the rights of its user. */
 uint32_t client_rights_mark(const struct client *client);

@@ -90,7 +90,10 @@ struct client {
 #define REFUSALS_NAME_SIZE 32
 struct refusals {
     uint32_t count;
-    char names[REFUSALS_MAX][REFUSALS_NAME_SIZE];
+    struct refusal {
+        char name[REFUSALS_NAME_SIZE];
+        bool is_limit;
+    } logged[REFUSALS_MAX];
 };
 
 #define PASSWORD_HOST_MAX 48 /* an address without its port */

@@ -163,6 +163,32 @@ def what_a_script_may_not_call_is_logged(build):
               "what clients send stays text")
 
 
+def what_reaches_a_limit_is_logged(build):
+    """By the node that finds it, and also if the command was refused for a mistake before."""
+    limits = {"ValueBytes": 65536, "OutputBytes": 1 << 20, "StoreBytes": 16 << 20}
+    with Cluster(build, 3, config=CALM, limits=limits) as cluster:
+        leader = cluster.start()
+        follower = cluster.followers()[0]
+        value, own, forwarded = "x" * 65536, "127.0.0.1:[0-9]+", f"a client of node {follower.id}"
+        with Resp(follower.client_port) as client, Resp(leader.client_port) as direct:
+            client.ask("EVAL", "while true do end", 0)
+            direct.ask("SETEX", "k")
+            client.ask("SET", "k", value)
+            client.ask("APPEND", "k", "x")
+            client.ask("MGET", *["k"] * 20)
+            while client.ask("RPUSH", "l", *[value] * 32)[:1] == b":" or client.ask("RPUSH", "l", value)[:1] == b":":
+                pass
+            direct.ask("SETEX", "more", 9, value)
+            client.ask("EVAL", "redis.pcall('hset', 'h', 'f', ARGV[1])", 0, value)
+            client.send(b"*3\r\n$3\r\nSET\r\n$1\r\nk\r\n$65537\r\n")
+            check(b"invalid bulk length: a value has at most 65536 bytes here (ValueBytes)" in client.raw(), "the limit is named")
+        for node, why in ((leader, f"{forwarded}: eval: the script has taken"), (follower, f"{own}: a command on strings: .*ValueBytes"),
+                          (follower, f"{own}: mget: .*OutputBytes"), (leader, f"{forwarded}: [lr]push: .*StoreBytes"),
+                          (leader, f"{own}: setex: .*StoreBytes"), (leader, f"{forwarded}: hset: OOM"),
+                          (follower, f"{own}: set: .*ValueBytes")):
+            eventually(f"'{why}' is logged once", lambda: len(node.grep(f'msg="command refused" why="{why}')) == 1)
+
+
 def who_waits_for_a_script_does_not_spin(build):
     if Settings.sanitized:
         print("  left out: a sanitizer wants to be the first library of a process")
@@ -304,7 +330,7 @@ def a_write_with_an_id_counts_once(build):
 
 
 run(no_update_is_lost, a_lock_outlives_its_leader, a_script_is_refused_while_nothing_commits,
-    what_a_script_may_not_call_is_logged,
+    what_a_script_may_not_call_is_logged, what_reaches_a_limit_is_logged,
     who_waits_for_a_script_does_not_spin, no_script_knows_of_a_death_before_the_log_does,
     those_that_run_together_share_their_limits, limits_count_what_was_done, a_write_with_an_id_counts_once,
     seconds=90)

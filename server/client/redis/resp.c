@@ -91,8 +91,16 @@ static bool pass_argument(const uint8_t *bytes, size_t size, const struct resp_l
         need_more(parsed, size + 1, size + 1 + later);
         return false;
     }
-    if (found == FOUND_WRONG || length > limits->argument) {
+    if (found == FOUND_WRONG) {
         refuse(parsed, "invalid bulk length");
+        return false;
+    }
+    if (length > limits->argument) {
+        char what[RESP_TEXT_MAX - sizeof "ERR Protocol error:"];
+        snprintf(what, sizeof what,
+                 "invalid bulk length: a value has at most %" PRIu32 " bytes here (ValueBytes)",
+                 limits->argument);
+        refuse(parsed, what);
         return false;
     }
     if (limits->is_stranger && length > RESP_STRANGER_ARGUMENT_SIZE_MAX) {
@@ -165,6 +173,16 @@ static uint32_t take_length(const uint8_t **at)
         sum = 10 * sum + (uint32_t)(*digit - '0');
     *at = digit + 2;
     return sum;
+}
+
+bool resp_name(const uint8_t *bytes, const struct resp_progress *progress, struct kv_argument *name)
+{
+    if (progress->left == progress->count)
+        return false;
+    (void)take_length(&bytes);
+    name->size = take_length(&bytes);
+    name->bytes = bytes;
+    return true;
 }
 
 static uint32_t cut_array(const uint8_t *at, const struct resp_parsed *parsed,

@@ -41,7 +41,7 @@ struct resp_limits {
 #define RESP_STRANGER_ARGUMENTS_MAX 10
 #define RESP_STRANGER_ARGUMENT_SIZE_MAX (16u * 1024u)
 
-#define RESP_TEXT_MAX 80
+#define RESP_TEXT_MAX 112
 #define RESP_FOUND_MAX 8
 struct resp_parsed {
     enum resp_status status;
@@ -57,6 +57,10 @@ struct resp_parsed {
 /* Parses the request at the front of `bytes`. */
 void resp_parse(const uint8_t *bytes, size_t size, const struct resp_limits *limits,
                 struct resp_progress *progress, struct resp_parsed *parsed);
+
+/* Finds the first argument of an array that was refused. False: it was not complete. */
+bool resp_name(const uint8_t *bytes, const struct resp_progress *progress,
+               struct kv_argument *name);
 
 /* The number of arguments of the request that was just parsed. For a line of words, an upper
  * bound. */

@@ -308,6 +308,7 @@ enum step session_parse(struct client *client, const uint8_t *bytes, size_t size
         .is_stranger = !client->is_trusted,
     };
     struct resp_parsed parsed;
+    struct kv_argument name;
     enum step step = STEP_DONE;
 
     resp_parse(bytes, size, &limits, &client->session->progress, &parsed);
@@ -323,6 +324,8 @@ enum step session_parse(struct client *client, const uint8_t *bytes, size_t size
         client->session->input = NULL;
         break;
     case RESP_FATAL:
+        if (resp_name(bytes, &client->session->progress, &name))
+            session_note_limit(client, &name, parsed.text);
         step = end_with_error(client, parsed.text);
         break;
     }

@@ -201,6 +201,12 @@ void session_print_run_id(uint64_t id, char run_id[static SESSION_RUN_ID_SIZE]);
 /* Answers the command that asked for the node's status. */
 void session_put_status(struct client *client, const char *lines);
 
+/* -- refusals.c -------------------------------------------------------------------------------- */
+
+/* As client_note_limit(), for the command with this name. */
+void session_note_limit(const struct client *client, const struct kv_argument *name,
+                        const char *error);
+
 /* -- transaction.c ----------------------------------------------------------------------------- */
 
 /* Queues a request between MULTI and EXEC. */

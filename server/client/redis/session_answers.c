@@ -76,10 +76,27 @@ void session_put_reply(struct client *client, const struct reply *reply)
     session_put(client, printed.head, printed.head_size);
 }
 
+/* The store's own limits. Its answer does not say to which command it belongs. */
+static void note_limit(const struct client *client, enum kv_error error)
+{
+    static const char lists[] = "a command that lists", strings[] = "a command on strings";
+
+    if (error == KV_TOO_MANY)
+        session_note_limit(client,
+                           &(struct kv_argument){ (const uint8_t *)lists, sizeof lists - 1 },
+                           "too many keys or elements for one answer");
+    else if (error == KV_TOO_LONG)
+        session_note_limit(client,
+                           &(struct kv_argument){ (const uint8_t *)strings, sizeof strings - 1 },
+                           "a value is too long for ValueBytes, or for LCS");
+}
+
 void session_tell(struct client *client, const struct kv_answer *answer)
 {
     struct kv_answer counted;
 
+    if (answer->type == KV_ANSWER_ERROR)
+        note_limit(client, answer->error);
     if (answer->form == KV_FORM_SUBSCRIBERS) {
         counted = *answer;
         clients_count_subscribers(client->clients, &counted);

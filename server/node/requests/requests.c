@@ -28,6 +28,10 @@ enum client_verdict node_refuse(struct client *client, const struct request *req
 
     if (verdict == CLIENT_ANSWERED)
         (*counter)++;
+    if (verdict == CLIENT_ANSWERED && (error == REPLY_NO_SPACE || error == REPLY_REFUSED) &&
+        (request->type == REQUEST_CALL || request->type == REQUEST_SCRIPT ||
+         request->type == REQUEST_WAIT))
+        client_note_limit(client, &request->call, text);
     return verdict;
 }
 

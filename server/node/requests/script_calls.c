@@ -94,6 +94,14 @@ void node_log_saying(struct node *node, const uint8_t *bytes, size_t size)
     keep_call(&node->scripts.program, &request.call);
 }
 
+/* The program goes on, and may hide the error. */
+static void refuse_call(struct node *node, const struct kv_call *call, const char *error,
+                        struct buffer *answer)
+{
+    client_note_limit(node->scripts.client, call, error);
+    answer_put_error(answer, error);
+}
+
 /* Whether the program may make this write. If there is no room, and a script that has written
  * nothing yet makes the call, only this call fails; otherwise the program ends. So a transaction is
  * not done in part. `cost` is the cost of all its writes, this one included. */
@@ -107,7 +115,7 @@ static bool may_write(struct node *node, const struct kv_call *call, const struc
     if (limit == NULL && !node_is_full_for(node, kv_call_size(call), cost))
         return true;
     if (limit == NULL && program->count == 0 && program->runs_script)
-        answer_put_error(answer, full);
+        refuse_call(node, call, full, answer);
     else
         program->budget.reached = limit == NULL ? full : limit;
     return false;
@@ -281,7 +289,7 @@ void node_carry_out(struct node *node, const struct kv_call *call, struct buffer
         keep_call(program, call);
         program->cost = sum;
     } else if (!has_parts(call) && cost.moved > node_work_max(node)) {
-        answer_put_error(answer, node_too_much_work);
+        refuse_call(node, call, node_too_much_work, answer);
         return;
     }
     if (call->opcode == KV_CALL_FIND || (has_parts(call) && call->count > KEYS_A_PART))

@@ -395,10 +395,12 @@ enum client_verdict node_take_script(struct node *node, struct client *client,
     run_program(node, &request->call, &answer);
     scripts->client = NULL;
     bool is_over = scripts->program.budget.reached != NULL;
-    if (is_over)
+    if (is_over) {
         scripts->program.count = 0;
-    else
+        client_note_limit(client, &request->call, scripts->program.budget.reached);
+    } else {
         log_more(node, client, &answer);
+    }
     if (scripts->program.count > 0)
         make_command(node, client, &command);
     wait_for_answer(node, client, request, scripts->program.count > 0 ? &command : NULL, &answer);
