@@ -736,6 +736,13 @@ def a_transaction_takes_what_is_not_about_keys(build):
                       f"and is the right one: {found}")
 
 
+def watch_has_the_limits_of_other_commands(build):
+    with Cluster(build, 1) as cluster, Resp(cluster.start().client_port) as client:
+        for keys, limit in ((["k" * 1025], b"KeyBytes"), (["k" * 70000], b"KeyBytes"), (["k"] * 65537, b"65536 keys")):
+            check(limit in client.ask("WATCH", *keys), f"{limit} is named")
+        check(client.ask_all([["MULTI"], ["EXEC"]])[1] == b"*0\r\n", "and nothing is watched")
+
+
 SHEBANGS = ["#!lua", "#!lua\nreturn 1", "#!lua flags=\nreturn 1", "#!lua flags=no-writes,no-cluster\nreturn 1",
             "#!lua flags=no-writes\nreturn redis.pcall('set', KEYS[1], 1)", "#!lua flags=nonsense\nreturn 1",
             "#!lua  flags=allow-oom name=x\nreturn 1", "#!python\nreturn 1", "#!\nreturn 1", "#! lua\nreturn 1",
@@ -797,4 +804,4 @@ if __name__ == "__main__":
     run(streams_are_read_as_redis_does, edges_are_as_redis_has_them, scripts_do_what_they_do_in_redis,
         any_command_has_one_answer, administrators_find_what_they_look_for, a_transaction_takes_what_is_not_about_keys,
         events_of_keys_are_those_of_redis, resp_2_is_as_redis_has_it, resp_3_is_as_redis_has_it,
-        a_follower_answers_as_redis_does, seconds=120)
+        a_follower_answers_as_redis_does, watch_has_the_limits_of_other_commands, seconds=120)

@@ -331,7 +331,7 @@ static const struct command commands[] = {
       "return how many other nodes have the last write: a majority" },
     { "waitaof", "value value value", HERE(wait), 0, "generic", "7.2.0",
       "the same, on their disks" },
-    { "watch", "value+", HERE(watch), FAST | NO_MULTI | AT_ONCE, "transactions", "2.2.0",
+    { "watch", "key+", HERE(watch), FAST | NO_MULTI | AT_ONCE, "transactions", "2.2.0",
       "let EXEC do nothing if a key has changed by then" },
     { "xack", "key value value+", CALL(XACK), FAST, "stream", "5.0.0",
       "take entries for done that a consumer has got", .make = make_xack },

@@ -321,8 +321,12 @@ enum step session_watch(struct client *client, const struct command_input *input
     session->on_told = NULL;
     call_begin(input, scratch, KV_CALL_VERSION);
     call_add_all(input, scratch, 1);
-    (void)call_make(scratch, &request);
-    const char *error = rights_check_call(client->rights, scratch, &request);
+    const char *error = call_make(scratch, &request);
+    if (error != NULL) {
+        session_say_error(client, error);
+        return STEP_DONE;
+    }
+    error = rights_check_call(client->rights, scratch, &request);
     if (error != NULL) {
         session_note_denied(client, "key", &scratch->denied, NULL);
         session_say_error(client, error);
