@@ -699,6 +699,32 @@ def edges_are_as_redis_has_them(build):
             check(len(found) == 3, f"RANDOMKEY comes to each key: {found}")
 
 
+# Commands whose keys are not at fixed places. All others are tried with any words.
+WITH_KEYS = """
+ZUNIONSTORE d 2 a b WEIGHTS 1 2 | ZINTERSTORE d 1 a | ZDIFFSTORE d 2 a b | LMPOP 2 a b LEFT | BLMPOP 0 2 a b LEFT COUNT 1
+XREAD STREAMS a 0 | XREAD COUNT 1 BLOCK 0 streams a b 0 0 | XREAD STREAMS streams 0 | XREAD COUNT 1 STREAMS | XREAD a b c
+XREADGROUP GROUP g c STREAMS a b > > | XREADGROUP GROUP streams streams NOACK STREAMS a > | SINTERCARD 3 a b
+XGROUP CREATE a g 0 | XINFO STREAM a | OBJECT ENCODING a | MEMORY USAGE a
+"""
+
+
+def keys_and_arity_are_those_of_redis(build):
+    with Cluster(build, 1) as cluster, Redis(free_ports(1)[0]) as redis:
+        with Resp(cluster.start().client_port) as ours, Resp(redis.port) as theirs:
+            rows = {row[0]: row for row in theirs.value("COMMAND")}
+            commands = [command.split() for command in WITH_KEYS.strip().replace("\n", "|").split("|")]
+            for name, arity, *_ in ours.value("COMMAND"):
+                if name not in rows:
+                    continue
+                check(arity == rows[name][1], f"{name} has the arity {arity}, and in Redis {rows[name][1]}")
+                if not rows[name][9]:  # else it has subcommands
+                    for count in range(max(abs(arity), 2), abs(arity) + (5 if arity < 0 else 1)):
+                        commands += [[name, *range(1, count)], [name, *[1] * (count - 1)]]
+            for command in commands:
+                one, other = (client.ask("COMMAND", "GETKEYS", *command) for client in (ours, theirs))
+                check(one == other, f"{command} has the keys {one!r}, and in Redis {other!r}")
+
+
 def administrators_find_what_they_look_for(build):
     """What differs by its nature, and so is not compared with Redis byte by byte."""
     with Cluster(build, 1) as cluster, Redis(free_ports(1)[0]) as redis:
@@ -803,5 +829,6 @@ if __name__ == "__main__":
         sys.exit(EXIT_SKIPPED)
     run(streams_are_read_as_redis_does, edges_are_as_redis_has_them, scripts_do_what_they_do_in_redis,
         any_command_has_one_answer, administrators_find_what_they_look_for, a_transaction_takes_what_is_not_about_keys,
+        keys_and_arity_are_those_of_redis,
         events_of_keys_are_those_of_redis, resp_2_is_as_redis_has_it, resp_3_is_as_redis_has_it,
         a_follower_answers_as_redis_does, watch_has_the_limits_of_other_commands, seconds=120)

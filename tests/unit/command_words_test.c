@@ -175,12 +175,13 @@ static const struct {
     { "key key+", -3, 1, -1, 1, 0 },
     { "(key value)+", -3, 1, -1, 2, 0 },
     { "key+ number", -3, 1, -2, 1, 0 },
-    { "key numkeys key*", -3, 1, 1, 1, 2 },
+    { "key numkeys key*", -4, 1, 1, 1, 2 },
+    { "value script-keys key* [value+]", -3, 0, 0, 0, 2 },
     { "(AND|OR) key key+", -4, 2, -1, 1, 0 },
     { "value [key [SAMPLES number]]", -2, 2, 2, 1, 0 },
     { ZADD, -4, 1, 1, 1, 0 },
-    { ZUNION, -2, 0, 0, 0, 1 },
-    { "key " ZUNION, -3, 1, 1, 1, 2 },
+    { ZUNION, -3, 0, 0, 0, 1 },
+    { "key " ZUNION, -4, 1, 1, 1, 2 },
 };
 #define PLACES ((int)(sizeof places / sizeof places[0]))
 

@@ -54,6 +54,7 @@ static const struct kind kinds[] = {
     { "unix-seconds", .type = KIND_SECONDS, KV_AT_UNIX },
     { "count", KIND_COUNT, 0, 1, INT64_MAX, command_no_number, command_syntax_error },
     { "numkeys", KIND_COUNT, 0, 1, INT64_MAX, no_keys, no_keys },
+    { "script-keys", KIND_COUNT, 0, 0, INT64_MAX, command_no_number, command_syntax_error },
     { "numsets", KIND_COUNT, 0, 1, INT64_MAX, command_no_number,
       "ERR at least 1 input key is needed for 'zintercard' command" },
     { "limit", KIND_NUMBER, 0, 0, INT64_MAX, no_limit, no_limit },
@@ -177,19 +178,22 @@ static uint32_t least(const struct command_words *words, uint32_t i, uint32_t en
     return sum;
 }
 
-/* Finds the positions of the keys, which come before all options. */
+/* Finds the positions of the keys, which come before all options. Counted ones add to the arity. */
 static void find_keys(struct command_words *words)
 {
-    int at = 1, count_at = 0;
+    int at = 1, count_at = 0, keys_min = 0;
 
     for (uint32_t i = 0; i < words->count && words->parts[i].type != PART_OPTION; at++) {
         const struct part *part = &words->parts[i];
         bool is_again = part->type == PART_AGAIN, is_tail = part->type == PART_TAIL;
         const struct kind *kind = part[is_again].kind;
-        if (kind != NULL && kind->type == KIND_COUNT)
+        if (kind != NULL && kind->type == KIND_COUNT) {
             count_at = at;
+            keys_min = (int)kind->least;
+        }
         if (kind != NULL && kind->type == KIND_KEY && part->is_counted) {
             words->key_count = count_at;
+            words->arity -= keys_min;
         } else if (kind != NULL && kind->type == KIND_KEY) {
             words->first_key = words->first_key != 0 ? words->first_key : at;
             words->last_key = is_again ? -1 - (int)least(words, part->end, words->count) : at;

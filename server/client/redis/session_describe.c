@@ -5,6 +5,7 @@
 #include "server/client/connection.h"
 #include "server/client/redis/categories.h"
 #include "server/client/redis/command_arguments.h"
+#include "server/client/script_call.h"
 
 #define ARGUMENT(i) (&input->arguments[i])
 
@@ -117,57 +118,93 @@ struct keys {
     uint32_t first, count, step;
 };
 
-/* Finds the keys among the arguments of a command. Returns NULL or an error. */
-static const char *find_keys(const struct command *command, const struct command_input *asked,
-                             struct command_scratch *scratch, struct keys *keys)
-{
-    static const char wrong_number[] = "ERR Invalid number of arguments specified for command";
-    const struct command_words *words = command_words(command, scratch);
-    const int first = words->first_key, asked_count = (int)asked->count;
-    int64_t count = 0;
+/* Those at fixed places come first: ZUNIONSTORE has both. */
+enum { FIXED, MOVABLE, KEY_RANGES };
 
-    if (words->key_count == 0 && first == 0)
-        return "ERR The command has no key arguments";
-    if (command_check(command, asked, scratch) != NULL)
-        return wrong_number;
-    if (words->key_count != 0) {
-        const int at = words->key_count;
-        if (!argument_number(&asked->arguments[at], &count) || count < 0 ||
-            count > asked_count - at - 1)
-            return "ERR Invalid arguments specified for command";
-        *keys = (struct keys){ (uint32_t)at + 1, (uint32_t)count, 1 };
-        return NULL;
-    }
-    int last = words->last_key < 0 ? asked_count + words->last_key : words->last_key;
-    if (last >= asked_count)
+static const char wrong_number[] = "ERR Invalid number of arguments specified for command";
+static const char wrong_arguments[] = "ERR Invalid arguments specified for command";
+
+static const char *find_fixed(const struct command_words *words, const struct command_input *asked,
+                              struct keys *keys)
+{
+    const int first = words->first_key, count = (int)asked->count;
+    const int last = words->last_key < 0 ? count + words->last_key : words->last_key;
+
+    if (last >= count)
         return wrong_number;
     *keys = (struct keys){ (uint32_t)first, (uint32_t)((last - first) / words->key_step + 1),
                            (uint32_t)words->key_step };
     return NULL;
 }
 
+static const char *find_counted(uint32_t at, const struct command_input *asked, struct keys *keys)
+{
+    int64_t count;
+
+    if (!argument_number(&asked->arguments[at], &count) || count < 0 ||
+        count > asked->count - at - 1)
+        return wrong_arguments;
+    *keys = (struct keys){ at + 1, (uint32_t)count, 1 };
+    return NULL;
+}
+
+/* The keys are the first half of what follows STREAMS. A group or a consumer may have that name. */
+static const char *find_streams(const struct command *command, const struct command_input *asked,
+                                struct keys *keys)
+{
+    uint32_t at = command->opcode == KV_CALL_XREADGROUP ? 4 : 1;
+
+    while (at < asked->count && !argument_is(&asked->arguments[at], "streams"))
+        at++;
+    if (at + 2 >= asked->count)
+        return wrong_arguments;
+    *keys = (struct keys){ at + 1, (asked->count - at - 1) / 2, 1 };
+    return NULL;
+}
+
+/* Finds the keys among the arguments of a command, whether or not the client could run it. Returns
+ * NULL or an error. */
+static const char *find_keys(const struct command *command, const struct command_input *asked,
+                             struct command_scratch *scratch, struct keys keys[KEY_RANGES])
+{
+    const struct command_words *words = command_words(command, scratch);
+    const bool is_movable = (command_flags(command) & COMMAND_MOVABLE) != 0;
+
+    if (!is_movable && words->first_key == 0)
+        return "ERR The command has no key arguments";
+    if (!command_takes(words->arity, asked->count))
+        return wrong_number;
+    const char *error = words->first_key == 0 ? NULL : find_fixed(words, asked, &keys[FIXED]);
+    if (error != NULL || !is_movable)
+        return error;
+    if (words->key_count == 0)
+        return find_streams(command, asked, &keys[MOVABLE]);
+    error = find_counted((uint32_t)words->key_count, asked, &keys[MOVABLE]);
+    return command->opcode >= SCRIPT_RUN ? NULL : error; /* as in Redis: a script has none then */
+}
+
 static enum step say_keys(struct client *client, const struct command_input *input, bool with_flags)
 {
     struct command_scratch *scratch = &client->clients->memory_for_sessions.scratch;
-    const struct command_input asked = { .arguments = ARGUMENT(2),
-                                         .count = input->count - 2,
-                                         .key_max = input->key_max };
+    const struct command_input asked = { .arguments = ARGUMENT(2), .count = input->count - 2 };
     const struct command *command = command_find(ARGUMENT(2));
-    struct keys keys;
+    struct keys keys[KEY_RANGES] = { 0 };
 
     if (command == NULL)
         return refuse(client, "ERR Invalid command specified");
-    const char *error = find_keys(command, &asked, scratch, &keys);
+    const char *error = find_keys(command, &asked, scratch, keys);
     if (error != NULL)
         return refuse(client, error);
-    session_say_array(client, keys.count);
-    for (uint32_t i = 0; i < keys.count; i++) {
-        const struct kv_argument *key = &asked.arguments[keys.first + i * keys.step];
-        if (with_flags)
-            session_say_array(client, 2);
-        session_say_bytes(client, key->bytes, key->size);
-        if (with_flags)
-            say_access(client, command);
+    session_say_array(client, keys[FIXED].count + keys[MOVABLE].count);
+    for (const struct keys *range = keys; range < keys + KEY_RANGES; range++) {
+        for (uint32_t i = 0; i < range->count; i++) {
+            const struct kv_argument *key = &asked.arguments[range->first + i * range->step];
+            if (with_flags)
+                session_say_array(client, 2);
+            session_say_bytes(client, key->bytes, key->size);
+            if (with_flags)
+                say_access(client, command);
+        }
     }
     return STEP_DONE;
 }
