@@ -5,8 +5,9 @@
 
 #include "server/client/connection.h"
 
-/* Each letter has a bit, in this order. `A` stands for the first 10. */
-static const char letters[] = "g$lshzxetdnKE";
+/* Each letter has a bit, in this order. `A` stands for the first 10. No event has `m`: a read
+ * that misses is not in the log. */
+static const char letters[] = "g$lshzxetdnKEm";
 #define BIT(i) (1u << (i))
 #define ALL (BIT(10) - 1)
 #define IN_KEYSPACE BIT(11)

@@ -18,7 +18,7 @@
 #define KEYSPACE_TEXT_MAX 16
 #define KEYSPACE_ERROR \
     "ERR CONFIG SET failed (possibly related to argument '" KEYSPACE_SETTING "') - Invalid event " \
-    "class character. Use 'Ag$lshzxeKEtdn'."
+    "class character. Use 'Ag$lshzxeKEtmdn'."
 
 struct clients;
 
