@@ -125,6 +125,9 @@ static bool take_answers(struct store *store, uint64_t deadline_ns, int count,
 }
 
 /* The time-out limits silence only: a large value may take longer, in either direction. */
+/* So much leaves whether the node lives or not. */
+#define SENT_AT_ONCE_BYTES 16384u
+
 bool store_answers(struct store *store, int count, struct store_answer *answers)
 {
     const struct connection *connection = &store->connection;
@@ -132,7 +135,7 @@ bool store_answers(struct store *store, int count, struct store_answer *answers)
 
     do {
         received = connection->in.size - store->answer;
-        unsent = connection->out.size;
+        unsent = connection->out.size > SENT_AT_ONCE_BYTES ? connection->out.size : 0;
         if (take_answers(store, cli_deadline_ns(store->cli), count, answers))
             return true;
     } while (connection->state == CONNECTION_UP &&

@@ -73,21 +73,14 @@ static int try_again(struct watch *watch, const struct store_answer *error)
 
 /* -- Reading ----------------------------------------------------------------------------------- */
 
-/* Sends the request at once: store_answer() takes sending for a sign of life, and would give a silent
- * node a second time-out. */
-static void ask(struct watch *watch, int count, const struct store_word *words)
-{
-    store_ask(watch->store, count, words);
-    (void)connection_wait(&watch->store->connection, 0);
-}
-
 /* Finds the last change: what comes from now on is after it. */
 static int find_last(struct watch *watch)
 {
     struct store_answer answer;
     bool is_next = false;
 
-    ask(watch, 3,
+    store_ask(
+        watch->store, 3,
         (struct store_word[]){ STORE_TEXT("XINFO"), STORE_TEXT("STREAM"), STORE_TEXT(KV_CHANGES) });
     if (!store_answer(watch->store, &answer))
         return try_again(watch, NULL);
@@ -162,15 +155,15 @@ static int take_changes(struct watch *watch, struct change *change)
 
     (void)snprintf(wait_ms, sizeof wait_ms, "%" PRIu64,
                    1 + watch->cli->timeout_ns / (2 * (uint64_t)NS_PER_MS));
-    ask(watch, 8,
-        (struct store_word[]){ STORE_TEXT("XREAD"),
-                               STORE_TEXT("COUNT"),
-                               STORE_TEXT(CHANGES_AT_ONCE),
-                               STORE_TEXT("BLOCK"),
-                               { wait_ms, strlen(wait_ms) },
-                               STORE_TEXT("STREAMS"),
-                               STORE_TEXT(KV_CHANGES),
-                               { watch->after, strlen(watch->after) } });
+    store_ask(watch->store, 8,
+              (struct store_word[]){ STORE_TEXT("XREAD"),
+                                     STORE_TEXT("COUNT"),
+                                     STORE_TEXT(CHANGES_AT_ONCE),
+                                     STORE_TEXT("BLOCK"),
+                                     { wait_ms, strlen(wait_ms) },
+                                     STORE_TEXT("STREAMS"),
+                                     STORE_TEXT(KV_CHANGES),
+                                     { watch->after, strlen(watch->after) } });
     if (!store_answer(watch->store, &answer))
         return try_again(watch, NULL);
     if (answer.type == STORE_ERROR)
