@@ -200,7 +200,7 @@ void cost_copy(const struct estimate *estimate)
 
     (void)job_find(estimate->kv, &estimate->key, &found);
     estimate->cost->grown = size_then(estimate, &estimate->key) + estimate->second.size +
-                            ITEM_BYTES + job_pages_size(estimate->kv, &found.item);
+                            ITEM_BYTES + job_pages_size(&found.item);
     cost_pass(estimate);
 }
 
@@ -395,7 +395,7 @@ uint64_t cost_changes(const struct estimate *estimate, uint64_t count)
     if (!store->is_saving && estimate->kv->items.pages->shared == 0)
         return 0;
     return smaller(count * collection_copied_max(&opened.elements),
-                   2 * job_pages_size(estimate->kv, &opened.found.item));
+                   2 * job_pages_size(&opened.found.item));
 }
 
 /* How many elements a call names behind its key: as pairs, or alone. */

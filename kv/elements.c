@@ -134,12 +134,11 @@ void job_tell_result(const struct kv *kv, const struct job *job, job_combine *co
     collection_drop(kv->items.pages, &value);
 }
 
-uint64_t job_pages_size(const struct kv *kv, const struct kv_item *item)
+uint64_t job_pages_size(const struct kv_item *item)
 {
     const struct collection_value value = kv_collection_of(item);
     const struct collection_sums sums = collection_sums(&value);
 
-    (void)kv;
     return sums.bytes + (uint64_t)sums.count * COLLECTION_ELEMENT_BYTES;
 }
 

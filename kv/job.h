@@ -357,7 +357,7 @@ void job_end_change(struct kv *kv, struct opened *opened);
 #define JOB_ELEMENTS_MAX (UINT32_MAX - KV_CALL_ARGUMENTS_MAX)
 bool job_is_full(const struct kv_item *item);
 /* About how much memory the item takes besides its value, in the pages of a large collection. */
-uint64_t job_pages_size(const struct kv *kv, const struct kv_item *item);
+uint64_t job_pages_size(const struct kv_item *item);
 /* Gives the key this collection and no expiry, whatever it had. Takes over the collection. */
 void job_write_collection(struct kv *kv, const struct kv_argument *key,
                           struct collection *collection);

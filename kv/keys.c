@@ -84,5 +84,5 @@ void job_memory(const struct kv *kv, const struct job *job)
     uint64_t size = (uint64_t)found.item.key_size + found.item.value_size + ITEM_BYTES;
     if (found.item.expires_ms != 0)
         size += EXPIRY_BYTES;
-    job_tell_number(job, (int64_t)(size + job_pages_size(kv, &found.item)));
+    job_tell_number(job, (int64_t)(size + job_pages_size(&found.item)));
 }
