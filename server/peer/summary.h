@@ -14,7 +14,7 @@ enum {
     PEER_LOOP_IS_LATE = 16,    /* its machine has delayed it for longer than a follower waits */
     PEER_COMMITS_STALLED = 32, /* it leads, and no entry commits */
     PEER_DISK_FILLS_UP = 64,   /* the disk fills up; the node still takes writes */
-    PEER_HEARS_EVENTS = 128    /* its clients do: it wants to learn of each commit at once */
+    PEER_HEARS_EVENTS = 128    /* or entries of streams: tell it of each commit at once */
 };
 
 struct peer_summary {

@@ -915,7 +915,8 @@ static const struct {
     { "subscribe __keyevent@0__:set\r\n", "set motto hello\r\n", "motto" },
 };
 
-START_TEST(subscribers_at_a_follower_do_not_wait_for_a_heartbeat)
+/* With a client at the leader, and one at a follower. */
+static struct world *start_with_slow_heartbeats(struct net_end **writer, struct net_end **other)
 {
     struct world *world = world_new(3, 45);
     world->config.heartbeat_ms = 500;
@@ -923,17 +924,40 @@ START_TEST(subscribers_at_a_follower_do_not_wait_for_a_heartbeat)
     world->config.election_ms_max = 3000;
     start_all(world);
     int leader = wait_for_leader(world);
-    struct net_end *writer = client_connect(world, leader);
-    struct net_end *subscriber = client_connect(world, (leader + 1) % 3);
+    *writer = client_connect(world, leader);
+    *other = client_connect(world, (leader + 1) % 3);
 
-    client_send(writer, "ping\r\n");
-    client_send(subscriber, "ping\r\n");
-    run_for(world, 2 * S); /* until the cluster has messages */
+    client_send(*writer, "ping\r\n");
+    client_send(*other, "ping\r\n");
+    run_for(world, 2 * S); /* until the cluster has messages and streams */
+    return world;
+}
+
+START_TEST(subscribers_at_a_follower_do_not_wait_for_a_heartbeat)
+{
+    struct net_end *writer, *subscriber;
+    struct world *world = start_with_slow_heartbeats(&writer, &subscriber);
+
     client_send(subscriber, news[_i].subscribe);
     expect_soon(world, subscriber, ":1\r\n");
     for (int i = 0; i < 30; i++) { /* longer than from one summary to the next */
         client_send(writer, news[_i].cause);
         expect_soon(world, subscriber, news[_i].told);
+    }
+    world_free(world);
+}
+END_TEST
+
+START_TEST(readers_of_a_stream_at_a_follower_do_not_wait_for_a_heartbeat)
+{
+    struct net_end *writer, *reader;
+    struct world *world = start_with_slow_heartbeats(&writer, &reader);
+
+    for (int i = 0; i < 30; i++) {
+        client_send(reader, "xread block 0 streams news $\r\n");
+        run_for(world, 20 * MS);
+        client_send(writer, "xadd news * text hello\r\n");
+        expect_soon(world, reader, "hello");
     }
     world_free(world);
 }
@@ -1061,6 +1085,7 @@ int main(void)
     tcase_add_test(tests, a_node_tells_how_it_is_however_slow_its_heartbeats);
     tcase_add_loop_test(tests, subscribers_at_a_follower_do_not_wait_for_a_heartbeat, 0,
                         sizeof news / sizeof news[0]);
+    tcase_add_test(tests, readers_of_a_stream_at_a_follower_do_not_wait_for_a_heartbeat);
     tcase_add_test(tests, a_deposed_leader_keeps_as_much_as_it_may);
     tcase_add_test(tests, clients_speak_tls_once_the_certificate_is_there);
 

@@ -5,6 +5,12 @@
 #include "server/node/start.h"
 #include "server/node/state.h"
 
+/* Whether clients of this node wait for what any entry may bring: events, or entries of streams. */
+static bool has_listeners(const struct node *node)
+{
+    return node->awaited.streams > 0 || clients_want_events(node->clients);
+}
+
 /* A summary of another node counts for so long. */
 #define FRESH_NS (3 * NODE_PULSE_MS * NODE_NS_PER_MS)
 
@@ -21,7 +27,7 @@ static uint16_t find_marks(const struct node *node)
         { node->disk.is_slow, PEER_DISK_IS_SLOW },
         { node->loop.late_since_ns != 0, PEER_LOOP_IS_LATE },
         { node->commits.are_stalled, PEER_COMMITS_STALLED },
-        { clients_want_events(node->clients), PEER_HEARS_EVENTS },
+        { has_listeners(node), PEER_HEARS_EVENTS },
     };
     uint16_t found = 0;
 
@@ -131,7 +137,7 @@ void node_pulse_turn(struct node *node)
         early_ms = NODE_PULSE_MS / 2;
     uint64_t least_ns = (NODE_PULSE_MS - early_ms) * NODE_NS_PER_MS;
 
-    if ((pulse->sent_marks & PEER_HEARS_EVENTS) == 0 && clients_want_events(node->clients))
+    if ((pulse->sent_marks & PEER_HEARS_EVENTS) == 0 && has_listeners(node))
         send_summary(node); /* or the first events would wait for heartbeats */
     if (pulse->at_ns != 0 && ns < least_ns)
         return;

@@ -81,6 +81,7 @@ static struct awaited_key *add(struct node *node, uint64_t hash, enum awaited_ki
         abort();
     if (keys->count++ == keys->capacity)
         grow(keys);
+    keys->streams += kind == AWAITED_STREAM;
     *key = (struct awaited_key){
         .hash = hash,
         .kind = kind,
@@ -127,6 +128,7 @@ void awaited_let_go(struct node *node, struct awaited_key *key)
         at = &(*at)->next;
     *at = key->next;
     keys->count--;
+    keys->streams -= key->kind == AWAITED_STREAM;
     list_remove(&key->in_changed);
     heap_release(&key->free);
     if (key->stream != NULL) {

@@ -45,6 +45,7 @@ struct awaited_key {
 struct awaited_keys {
     struct awaited_key **buckets; /* by hash */
     uint32_t count, capacity;
+    uint32_t streams; /* of kind AWAITED_STREAM */
 };
 
 /* NULL: the key has no such entry. Not for AWAITED_GROUP. */
