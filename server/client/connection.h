@@ -32,6 +32,9 @@
 #include "server/client/text.h"
 #include "server/tls/certificates.h"
 
+/* What the node knows of the users for a connection's next request: client_await_users(). */
+enum users_known { USERS_NOT_ASKED, USERS_ASKED, USERS_KNOWN, USERS_UNKNOWN };
+
 struct client {
     struct clients *clients;
     uint64_t id, request_number;
@@ -62,6 +65,7 @@ struct client {
     const struct rights *rights; /* of its user; NULL: it may do everything */
     uint64_t mark;
     uint8_t holder;
+    uint8_t users_known; /* enum users_known */
 
     bool is_open;
     bool is_trusted;      /* the client has sent a right password, or needs none */
@@ -159,7 +163,8 @@ struct clients {
     uint8_t *shared; /* CLIENT_SHARED_SIZE bytes: the common input buffer */
     struct session_memory memory_for_sessions;
     struct refusals refusals;
-    struct users users; /* as the store has them */
+    struct users users;    /* as the store has them */
+    char why_unknown[256]; /* why the last question about them had no answer */
     struct denials denials;
     struct sentinel sentinel;
     struct subscriptions subscriptions;
@@ -275,6 +280,23 @@ void client_begin_as_default(struct client *client);
 /* Ends the delay of all connections that were delayed until `until_ns` or earlier. */
 void clients_release_delayed(struct clients *clients, uint64_t until_ns);
 
+/* -- users.c ----------------------------------------------------------------------------------- */
+
+/* A follower hears late that a right was taken away. So a request that no store sees stays in the
+ * input until this node has applied all that was acknowledged before it. Then it is parsed again,
+ * and judged by the users as they are. */
+enum users_need {
+    USERS_NOT_NEEDED,
+    USERS_WANTED, /* where no leader answers, the users will do that this node knows */
+    USERS_NEEDED, /* there, the request is refused */
+};
+/* Whether the client's requests have to wait for that. */
+bool client_may_have_lost_rights(const struct client *client);
+/* Whether the request may be carried out now. If not, `step` is set: STEP_DONE if it is refused. */
+bool client_await_users(struct client *client, enum users_need need, enum step *step);
+/* Takes the owner's answer to the question. `refusal`: NULL, or why there is none. */
+void client_hear_users(struct client *client, const struct reply *refusal);
+
 /* -- input.c ----------------------------------------------------------------------------------- */
 
 enum input_state {
@@ -291,6 +313,8 @@ struct input_budget {
 
 /* Passes the request to the owner. */
 enum step input_offer(struct client *client, const struct request *request);
+/* The same without any check, for a question of this layer. */
+enum step input_ask(struct client *client, const struct request *request);
 /* Whether this layer may answer the request itself now. If false, requests are pending that it must
  * not overtake, and it is offered again later. */
 bool input_may_answer(struct client *client);

@@ -123,28 +123,10 @@ static enum step refuse_text(struct client *client, const struct request *reques
     return STEP_DONE;
 }
 
-static enum step offer(struct client *client, struct request *request)
+static enum step hand_over(struct client *client, const struct request *request, uint64_t cost)
 {
     struct clients *clients = client->clients;
-    const bool is_text = client->session == NULL && !client_is_stream(client);
-    const char *why =
-        is_text && client->rights != NULL ? rights_check_text(client->rights, request) : NULL;
 
-    if (why != NULL)
-        return refuse_text(client, request, why);
-    if (!client_may_ask(client, request)) {
-        client->waits_for_all = client->outstanding > 0;
-        if (client->waits_for_all)
-            return STEP_WAITS;
-        client_refuse(client);
-        return STEP_ENDS;
-    }
-    uint64_t cost = reply_cost(client, request);
-    if (cost > 0) {
-        enum step step = admit_read(client, cost);
-        if (step != STEP_DONE)
-            return step;
-    }
     switch (clients->owner.on_request(clients->owner.context, client, request)) {
     case CLIENT_ANSWERED:
         break;
@@ -172,9 +154,53 @@ static enum step offer(struct client *client, struct request *request)
     return STEP_DONE;
 }
 
+/* Requests that the node carries out by itself. Snapshots are what an operator saves of a cluster that
+ * has lost its majority. */
+static enum users_need need_of(const struct client *client, const struct request *request)
+{
+    const bool is_snapshot =
+        request->type == REQUEST_SNAPSHOT || request->type == REQUEST_SNAPSHOT_SAVE;
+
+    if ((!is_snapshot && request->type != REQUEST_SCRIPTS) || !client_may_have_lost_rights(client))
+        return USERS_NOT_NEEDED;
+    return is_snapshot ? USERS_WANTED : USERS_NEEDED;
+}
+
+static enum step offer(struct client *client, struct request *request)
+{
+    const bool is_text = client->session == NULL && !client_is_stream(client);
+    const char *why =
+        is_text && client->rights != NULL ? rights_check_text(client->rights, request) : NULL;
+    enum step step;
+
+    if (why != NULL)
+        return refuse_text(client, request, why);
+    if (!client_await_users(client, need_of(client, request), &step))
+        return step;
+    if (!client_may_ask(client, request)) {
+        client->waits_for_all = client->outstanding > 0;
+        if (client->waits_for_all)
+            return STEP_WAITS;
+        client_refuse(client);
+        return STEP_ENDS;
+    }
+    uint64_t cost = reply_cost(client, request);
+    if (cost > 0) {
+        step = admit_read(client, cost);
+        if (step != STEP_DONE)
+            return step;
+    }
+    return hand_over(client, request, cost);
+}
+
+enum step input_ask(struct client *client, const struct request *request)
+{
+    return hand_over(client, request, 0);
+}
+
 enum step input_offer(struct client *client, const struct request *request)
 {
-    if ((!client->is_trusted && !request->is_for_this_node) || request->type == REQUEST_AUTH)
+    if (!client->is_trusted || request->type == REQUEST_AUTH)
         return ask_for_password(client, request);
     struct request offered = *request;
     if (!client_is_stream(client) && client_rights_mark(client) != RIGHTS_MARK_OPEN)
@@ -353,6 +379,8 @@ static enum step parse_all(struct client *client, const uint8_t *bytes, size_t s
             step = parse_one(client, bytes + *used, size - *used, &step_used);
         *used += step_used;
         budget->requests -= step == STEP_DONE;
+        if (step == STEP_DONE)
+            client->users_known = USERS_NOT_ASKED;
     }
     return step;
 }

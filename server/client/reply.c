@@ -233,7 +233,9 @@ struct kv_listener client_listener(struct client *client, bool is_old)
 void client_answer(struct client *client, const struct request *request, const struct reply *reply)
 {
     assert(client->is_open && client->outstanding == 0); /* or it would overtake others */
-    if (reply == NULL)
+    if (client->users_known == USERS_ASKED)
+        client_hear_users(client, reply);
+    else if (reply == NULL)
         end_told(client);
     else if (!request->noreply)
         client_put_reply(client, reply);
@@ -254,7 +256,9 @@ void client_complete(struct client *client, bool noreply, const struct reply *re
     client_release_reserved(client, client->reserved_bytes / outstanding);
     if (client->outstanding == 0)
         client->waits_for_all = false;
-    if (reply == NULL)
+    if (client->users_known == USERS_ASKED)
+        client_hear_users(client, reply);
+    else if (reply == NULL)
         end_told(client);
     else if (!noreply)
         client_put_reply(client, reply);

@@ -1,4 +1,5 @@
 /* What a change of users means for the connections that there are. */
+#include <stdio.h>
 #include <string.h>
 
 #include "server/client/connection.h"
@@ -24,6 +25,68 @@ bool clients_have_rights(const struct clients *clients, uint32_t mark, const str
 {
     return users_have(&clients->users, mark, rights);
 }
+
+/* -- Changes that this node may not know yet --------------------------------------------------- */
+
+/* A cluster without users is spared the question. */
+bool client_may_have_lost_rights(const struct client *client)
+{
+    return client->clients->users.count > 0 && client->rights != &rights_of_file;
+}
+
+/* A read that says nothing. */
+static enum step ask(struct client *client)
+{
+    const struct kv_argument nothing = { (const uint8_t *)"", 0 };
+    const struct request request = {
+        .type = REQUEST_CALL,
+        .noreply = true,
+        .is_for_this_node = true,
+        .call = { .opcode = KV_CALL_SAY, .count = 1, .pair = { nothing } },
+    };
+
+    if (!input_may_answer(client))
+        return STEP_WAITS;
+    client->users_known = USERS_ASKED;
+    const enum step step = input_ask(client, &request);
+    if (step != STEP_DONE) {
+        client->users_known = USERS_NOT_ASKED;
+        return step;
+    }
+    return input_may_answer(client) ? STEP_NEXT_TURN : STEP_WAITS;
+}
+
+void client_hear_users(struct client *client, const struct reply *refusal)
+{
+    struct clients *clients = client->clients;
+
+    client->users_known = refusal == NULL ? USERS_KNOWN : USERS_UNKNOWN;
+    if (refusal != NULL)
+        snprintf(clients->why_unknown, sizeof clients->why_unknown, "%s",
+                 refusal->text != NULL ? refusal->text : "there is no leader");
+}
+
+bool client_await_users(struct client *client, enum users_need need, enum step *step)
+{
+    const struct reply refusal = { .type = REPLY_ERROR,
+                                   .error = REPLY_UNAVAILABLE,
+                                   .text = client->clients->why_unknown };
+
+    if (need == USERS_NOT_NEEDED || client->users_known == USERS_KNOWN)
+        return true;
+    if (client->users_known == USERS_NOT_ASKED) {
+        *step = ask(client);
+        return false;
+    }
+    if (need == USERS_WANTED)
+        return true;
+    if (client->session == NULL || !session_is_silent(client->session))
+        client_put_reply(client, &refusal);
+    *step = STEP_DONE;
+    return false;
+}
+
+/* -- Changes that it has applied --------------------------------------------------------------- */
 
 /* If the client waits for an element, that goes to somebody else. */
 static void close_at_once(struct client *client, const char *why)

@@ -165,6 +165,35 @@ def a_right_ends_everywhere_at_once(build):
         check(not late, f"nothing succeeds that was asked after the answer: {late}")
 
 
+def a_follower_asks_before_it_answers_by_itself(build):
+    """It hears that the user is gone only with the next heartbeat."""
+    with Cluster(build, 3) as cluster:
+        begin(cluster)
+        leader, (follower, third) = cluster.leader(), cluster.followers()
+        with Resp(leader.client_port) as admin:
+            admin.value("ACL", "SETUSER", "admin", "on", ">pw", "+@all")
+            for command in ("ACL", "LIST"), ("CLIENT", "KILL", "ID", 99999), ("INFO",), ("SCRIPT", "FLUSH"):
+                admin.value("ACL", "SETUSER", "worker", "on", ">pw", "+@all")
+                with log_in(follower) as worker:
+                    worker.value(*command)
+                    admin.value("ACL", "DELUSER", "worker")
+                    check(is_closed(worker, *command), f"{command} is not answered after that")
+            admin.value("ACL", "SETUSER", "worker", "on", ">pw", "+@all")
+            log_in(follower).close()
+            with follower.connect() as connection:
+                check(connection.ask(b"login worker pw\r\n").code == "OK", "the text protocol")
+                admin.value("ACL", "SETUSER", "worker", "-@admin")
+                check(connection.ask(b"snapshot\r\n").code == "ERR_REFUSED", "asks too")
+        with log_in_to(follower.client_port, "admin") as admin:
+            leader.kill()
+            third.kill()
+            check(b"redis_version" in admin.value("INFO"), "without a leader, the node still says how it is")
+            check("leader" in refusal(admin, "ACL", "LOG", "RESET"), "but changes nothing")
+        with follower.connect() as connection:
+            check(connection.ask(b"login admin pw\r\n").code == "OK", "an operator logs in")
+            check(connection.ask(b"snapshot\r\n").code == "OK", "and can save what there is")
+
+
 def nobody_locks_out_the_operator(build):
     with Cluster(build, 1) as cluster:
         file = cluster.directory / "passwords"
@@ -204,10 +233,10 @@ def an_open_node_says_so(build):
             node.stop()
 
 
-def is_closed(client):
+def is_closed(client, *command):
     """Whether the server ends the connection, and does not answer."""
     try:
-        client.ask("ECHO", "x")
+        client.ask(*command or ("ECHO", "x"))
     except (OSError, EOFError):
         return True
     return False
@@ -351,5 +380,5 @@ def rights_are_those_of_redis(build):
 
 if __name__ == "__main__":
     run(each_node_holds_them_to_their_rights, they_are_kept, a_right_ends_everywhere_at_once,
-        nobody_locks_out_the_operator, an_open_node_says_so, nobody_keeps_what_was_taken_away, raftkv_manages_them,
-        rights_are_those_of_redis)
+        a_follower_asks_before_it_answers_by_itself, nobody_locks_out_the_operator, an_open_node_says_so,
+        nobody_keeps_what_was_taken_away, raftkv_manages_them, rights_are_those_of_redis)

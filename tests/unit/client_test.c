@@ -2348,6 +2348,110 @@ START_TEST(who_loses_the_right_to_a_channel_while_asking_for_it_does_not_get_it)
 }
 END_TEST
 
+/* What a node answers by itself, and whether it does so where no leader tells it the users. */
+static const struct {
+    const char *request;
+    bool needs_leader;
+} own_requests[] = {
+    { "acl list", true },
+    { "acl log reset", true },
+    { "auth other word", true },
+    { "client kill id 99", true },
+    { "client unblock 99", true },
+    { "config resetstat", true },
+    { "pubsub channels", true },
+    { "script flush", true },
+    { "client list", false },
+    { "config get port", false },
+    { "info", false },
+    { "memory stats", false },
+    { "raftkv.status", false },
+};
+#define OWN_REQUESTS ((int)(sizeof own_requests / sizeof own_requests[0]))
+
+/* The client has sent `request` after `before`, and the owner has a question. `kv` has a user. */
+static void ask_with_users(struct kv *kv, const char *before, const char *replies,
+                           const char *request)
+{
+    static char line[64];
+
+    world_init(&world, &usual);
+    clients_allow_databases(world.clients);
+    change_user(kv, "other", "on");
+    change_user(kv, "other", "nopass");
+    peer_open(&world, &peer);
+    expect_talk(&world, &peer, before, replies);
+    peer.in_size = 0;
+    world.manner = WHEN_TOLD;
+    peer_say(&peer, line, (size_t)snprintf(line, sizeof line, "%s\r\n", request));
+    settle(&world, &peer);
+    expect_in(&peer, "");
+    ck_assert_uint_eq(world.pending_count, 1);
+    ck_assert_int_eq(world.pending[world.pending_first].opcode, KV_CALL_SAY);
+    world.manner = AT_ONCE;
+}
+
+/* The node learns meanwhile what the leader has acknowledged before. */
+static void expect_after_change(const char *before, const char *replies, const char *request,
+                                const char *rule, const char *front)
+{
+    struct counting counting = { .fill = 0xa5 };
+    const struct kv_allocator allocator = counting_allocator(&counting);
+    struct kv *kv = kv_new(&allocator, (const uint8_t *)"sixteen byte key");
+    ask_with_users(kv, before, replies, request);
+    change_user(kv, KV_DEFAULT_USER, rule);
+    complete(&world, 1);
+    settle(&world, &peer);
+    if (*front != '\0' && peer.in_size > strlen(front))
+        peer.in_size = strlen(front);
+    expect_in(&peer, front);
+    peer_close(&peer);
+    world_release(&world);
+    kv_free(kv);
+}
+
+START_TEST(what_a_node_answers_by_itself_is_judged_by_the_newest_users)
+{
+    const char *request = own_requests[_i].request;
+
+    expect_after_change("ping\r\n", "+PONG\r\n", request, "off", "");
+    expect_after_change("ping\r\n", "+PONG\r\n", request, "-@all",
+                        strncmp(request, "auth", 4) == 0 ? "+OK" : "-NOPERM");
+}
+END_TEST
+
+START_TEST(so_are_transactions_subscriptions_and_snapshots)
+{
+    expect_after_change("ping\r\nmulti\r\nconfig resetstat\r\n", "+PONG\r\n+OK\r\n+QUEUED\r\n",
+                        "exec", "-config", "-EXECABORT");
+    expect_after_change("ping\r\n", "+PONG\r\n", "subscribe news", "-subscribe", "-NOPERM");
+    expect_after_change("version\r\n", "VERSION test\r\n", "snapshot", "-@admin", "ERR_REFUSED");
+}
+END_TEST
+
+START_TEST(without_a_leader_a_node_still_says_how_it_is)
+{
+    static const struct reply refusal = { .type = REPLY_ERROR,
+                                          .error = REPLY_UNAVAILABLE,
+                                          .text = "there is no leader" };
+    struct counting counting = { .fill = 0xa5 };
+    const struct kv_allocator allocator = counting_allocator(&counting);
+    struct kv *kv = kv_new(&allocator, (const uint8_t *)"sixteen byte key");
+    ask_with_users(kv, "ping\r\n", "+PONG\r\n", own_requests[_i].request);
+    world.pending_count--;
+    client_complete(world.pending[world.pending_first].client, true, &refusal);
+    settle(&world, &peer);
+    ck_assert_uint_gt(peer.in_size, 0);
+    ck_assert_int_eq(peer.in[0] == '-', own_requests[_i].needs_leader);
+    ck_assert_int_eq(memmem(peer.in, peer.in_size, "no leader", 9) != NULL,
+                     own_requests[_i].needs_leader);
+    expect_talk(&world, &peer, "ping\r\n", "+PONG\r\n");
+    peer_close(&peer);
+    world_release(&world);
+    kv_free(kv);
+}
+END_TEST
+
 static const struct kv_argument *argument_of(struct kv_argument *argument, const char *text)
 {
     if (text == NULL)
@@ -2948,6 +3052,10 @@ int main(void)
     tcase_add_test(tcase, a_right_password_takes_its_turn_among_guesses);
     tcase_add_test(tcase, who_knows_the_password_does_not_wait_for_neighbours);
     tcase_add_test(tcase, who_loses_the_right_to_a_channel_while_asking_for_it_does_not_get_it);
+    tcase_add_loop_test(tcase, what_a_node_answers_by_itself_is_judged_by_the_newest_users, 0,
+                        OWN_REQUESTS);
+    tcase_add_test(tcase, so_are_transactions_subscriptions_and_snapshots);
+    tcase_add_loop_test(tcase, without_a_leader_a_node_still_says_how_it_is, 0, OWN_REQUESTS);
     tcase_add_test(tcase, passwords_at_another_port_are_judged_with_those_of_clients);
     tcase_add_test(tcase, who_may_run_info_or_operate_may_read_at_another_port);
     tcase_add_test(tcase, the_text_protocol_tells_who_has_lost_a_right);

@@ -239,7 +239,7 @@ static enum step carry_out(struct client *client, const struct command *command,
     if (client->session->is_in_multi && (command->flags & COMMAND_AT_ONCE) == 0)
         return collect(client, command, input);
     if (session_answers(command, input))
-        return input_may_answer(client) ? command->answer(client, input) : STEP_WAITS;
+        return session_answer_here(client, command, input);
     scratch->wait_ms = -1;
     const char *error = command_make(command, input, scratch, &request);
     if (error != NULL)

@@ -54,7 +54,6 @@ struct session {
     size_t asked_offset;                    /* the next key whose version arrives */
     void (*on_told)(struct client *client); /* what to do then; NULL: WATCH */
     enum subscription_kind subscribes_to;   /* SUBSCRIBE: the kind of channels */
-    bool knows_users;                       /* session_knows_users(), while it is answered */
     bool is_muted; /* the node's next answer is for this layer, not for the client */
     struct list_link subscriptions;          /* in their order */
     uint32_t subscribed[SUBSCRIPTION_KINDS]; /* the number of each kind */
@@ -175,10 +174,10 @@ extern const struct subcommand session_command[];
 /* -- session_acl.c: ACL ------------------------------------------------------------------------ */
 
 extern const struct subcommand session_acl[];
-/* Whether this node has applied all that was acknowledged when the command came, so that it knows
- * the users as they are. If not, the command asks, and is run again when it does. */
-bool session_knows_users(const struct client *client);
-session_answer session_ask_users;
+/* Runs a command that this layer answers, once the node knows enough of the users for it
+ * (client_await_users()). */
+enum step session_answer_here(struct client *client, const struct command *command,
+                              const struct command_input *input);
 /* Keeps what ACL LOG shows. `reason`: as there. `user` NULL: that of the client. */
 void session_note_denied(struct client *client, const char *reason,
                          const struct kv_argument *object, const struct kv_argument *user);

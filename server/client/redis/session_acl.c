@@ -20,47 +20,62 @@ static enum step refuse(struct client *client, const char *error)
 
 /* -- What this node has to know ---------------------------------------------------------------- */
 
-bool session_knows_users(const struct client *client)
+/* What this layer answers, and is neither about the client's own connection nor about where the nodes
+ * are. Operators need facts about a node most when there is no leader. The first row that fits
+ * counts. */
+static const struct {
+    const char *command, *word; /* NULL: any */
+    enum users_need need;
+} needs[] = {
+    { "acl", "log", USERS_NEEDED },     { "client", "kill", USERS_NEEDED },
+    { "client", "list", USERS_WANTED }, { "client", "unblock", USERS_NEEDED },
+    { "config", "get", USERS_WANTED },  { "config", NULL, USERS_NEEDED },
+    { "info", NULL, USERS_WANTED },     { "memory", "stats", USERS_WANTED },
+    { "pubsub", NULL, USERS_NEEDED },   { "raftkv.status", NULL, USERS_WANTED },
+};
+
+/* Whether the answer is about users, or checks the password of one that is in the store alone. */
+static bool is_about_users(const struct command *command, const struct command_input *input)
 {
-    return client->session->knows_users || !client->clients->has_databases;
+    if (command->answer == session_auth)
+        return input->count == 3 && !argument_is(ARGUMENT(1), KV_DEFAULT_USER);
+    for (uint32_t i = 2; command->answer == session_hello && i + 2 < input->count; i++)
+        if (argument_is(ARGUMENT(i), "auth"))
+            return !argument_is(ARGUMENT(i + 1), KV_DEFAULT_USER);
+    return command->subcommands == session_acl &&
+           (argument_is(ARGUMENT(1), "list") || argument_is(ARGUMENT(1), "users") ||
+            argument_is(ARGUMENT(1), "getuser"));
 }
 
-/* Runs the command again that has asked. */
-static void answer_again(struct client *client)
+static enum users_need need_of(const struct client *client, const struct command *command,
+                               const struct command_input *input)
 {
-    struct session *session = client->session;
-    struct command_input input = { .unix_ms = client->clients->unix_ms, .rights = client->rights };
-    const struct kv_call asked = { .arguments = session->asked.bytes,
-                                   .arguments_size = session->asked.size };
-    struct kv_argument *arguments = calloc(session->asked.count + 1, sizeof *arguments);
-    size_t offset = 0;
-
-    if (arguments == NULL)
-        abort();
-    arguments[0] = (struct kv_argument){ (const uint8_t *)session->last->name,
-                                         (uint32_t)strlen(session->last->name) };
-    for (input.count = 1; kv_call_next(&asked, &offset, &arguments[input.count]); input.count++)
-        ;
-    input.arguments = arguments;
-    session->input = &input;
-    session->knows_users = true;
-    (void)session->last->answer(client, &input);
-    session->knows_users = false;
-    session->input = NULL;
-    free(arguments);
+    if (client->clients->has_databases && is_about_users(command, input))
+        return USERS_NEEDED;
+    if (!client_may_have_lost_rights(client))
+        return USERS_NOT_NEEDED;
+    if (command->answer == session_exec) /* some commands run before the store sees it */
+        return client->session->is_in_multi && client->session->own.count > 0 ? USERS_NEEDED
+                                                                              : USERS_NOT_NEEDED;
+    for (size_t i = 0; i < sizeof needs / sizeof needs[0]; i++)
+        if (strcmp(command->name, needs[i].command) == 0 &&
+            (needs[i].word == NULL || argument_is(ARGUMENT(1), needs[i].word)))
+            return needs[i].need;
+    return USERS_NOT_NEEDED;
 }
 
-enum step session_ask_users(struct client *client, const struct command_input *input)
+enum step session_answer_here(struct client *client, const struct command *command,
+                              const struct command_input *input)
 {
-    struct command_scratch *scratch = &client->clients->memory_for_sessions.scratch;
-    struct request request = { 0 };
+    enum step step;
 
-    client->session->on_told = answer_again;
-    call_begin(input, scratch, KV_CALL_SAY);
-    call_add(scratch, &(struct kv_argument){ (const uint8_t *)"", 0 });
-    (void)call_make(scratch, &request);
-    request.is_for_this_node = true;
-    return session_ask_about(client, input, &request);
+    if (!input_may_answer(client))
+        return STEP_WAITS;
+    if (client_await_users(client, need_of(client, command, input), &step))
+        return command->answer(client, input);
+    if (step == STEP_DONE && command->answer == session_exec)
+        session_end_multi(client->session);
+    return step;
 }
 
 /* -- Changes ----------------------------------------------------------------------------------- */
@@ -217,12 +232,14 @@ static enum step list_all(struct client *client, bool only_names)
 
 static enum step list(struct client *client, const struct command_input *input)
 {
-    return session_knows_users(client) ? list_all(client, false) : session_ask_users(client, input);
+    (void)input;
+    return list_all(client, false);
 }
 
 static enum step list_names(struct client *client, const struct command_input *input)
 {
-    return session_knows_users(client) ? list_all(client, true) : session_ask_users(client, input);
+    (void)input;
+    return list_all(client, true);
 }
 
 static void say_words(struct client *client, const struct rights *rights, const char *kinds,
@@ -260,8 +277,6 @@ static enum step get(struct client *client, const struct command_input *input)
     const struct users *users = &client->clients->users;
     const struct rights *rights = users_find(users, ARGUMENT(2));
 
-    if (!session_knows_users(client))
-        return session_ask_users(client, input);
     if (rights == NULL && users->fallback == NULL && argument_is(ARGUMENT(2), KV_DEFAULT_USER)) {
         say_default(client);
         return STEP_DONE;

@@ -214,12 +214,6 @@ static const char *authenticate(struct client *client, const struct kv_argument 
     return errors[verdict];
 }
 
-/* The password of a user is in the store. */
-static bool must_ask(const struct client *client, const struct kv_argument *user)
-{
-    return user != NULL && !argument_is(user, KV_DEFAULT_USER) && !session_knows_users(client);
-}
-
 /* AUTH [user] password */
 enum step session_auth(struct client *client, const struct command_input *input)
 {
@@ -229,20 +223,9 @@ enum step session_auth(struct client *client, const struct command_input *input)
         client->clients->users.fallback == NULL)
         return refuse(client, "ERR AUTH <password> called without any password configured for the "
                               "default user: see PasswordFile in server.json");
-    if (must_ask(client, input->count == 3 ? ARGUMENT(1) : NULL))
-        return session_ask_users(client, input);
     const char *error =
         authenticate(client, input->count == 3 ? ARGUMENT(1) : NULL, ARGUMENT(input->count - 1));
     return error == NULL ? say_ok(client) : refuse(client, error);
-}
-
-/* The user whose password HELLO gives; NULL: none. */
-static const struct kv_argument *find_user(const struct command_input *input)
-{
-    for (uint32_t i = 2; i + 2 < input->count; i++)
-        if (argument_is(ARGUMENT(i), "auth"))
-            return ARGUMENT(i + 1);
-    return NULL;
 }
 
 /* HELLO [2 | 3 [AUTH user password] [SETNAME name]] */
@@ -253,8 +236,6 @@ enum step session_hello(struct client *client, const struct command_input *input
 
     if (input->count > 1 && !argument_number(ARGUMENT(1), &version))
         return refuse(client, "ERR Protocol version is not an integer or out of range");
-    if (must_ask(client, find_user(input)))
-        return session_ask_users(client, input);
     if (version < 2 || version > 3)
         return refuse(client, "NOPROTO unsupported protocol version");
     for (uint32_t i = 2; i < input->count; i++) {

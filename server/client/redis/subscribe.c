@@ -96,9 +96,17 @@ static void end_subscribe(struct client *client)
         .arguments = session->asked.bytes,
         .arguments_size = session->asked.size,
     };
-    struct kv_argument name;
+    struct kv_argument name = { (const uint8_t *)session->last->name,
+                                (uint32_t)strlen(session->last->name) };
+    const struct command_input input = { .arguments = &name, .count = 1, .rights = client->rights };
+    const char *error =
+        rights_check_command(session->last, &input, &client->clients->memory_for_sessions.scratch);
     size_t offset = 0;
 
+    if (error != NULL) {
+        session_say_error(client, error);
+        return;
+    }
     while (kv_call_next(&names, &offset, &name))
         if (rights_may_hear(client->rights, &name, session->subscribes_to == OF_PATTERNS))
             join(client, session->subscribes_to, &name);

@@ -409,7 +409,7 @@ static enum client_verdict pass_on(struct node *node, struct client *client,
     if (request->type == REQUEST_SCRIPT)
         return may_hold(client, HOLDER_LEADER_SCRIPTS) ? node_forward_request(node, client, request)
                                                        : CLIENT_LATER;
-    if (!node_serves(node, client) ||
+    if ((!node_serves(node, client) && !request->is_for_this_node) ||
         request->type != REQUEST_CALL) /* operators must connect to the leader */
         return refuse_as_no_leader(node, client, request);
     bool follows_one = client_outstanding(client) > 0 && client_holder(client) == HOLDER_LEADER;

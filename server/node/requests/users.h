@@ -6,7 +6,9 @@
  *
  *     a write     the leader, when it takes the request. A new leader takes none before it has
  *                 applied the last change of users in its log
- *     a read      the node that answers it, when its store has come far enough */
+ *     a read      the node that answers it, when its store has come far enough
+ *
+ * What no store sees, such as CLIENT KILL, waits for a read: client_await_users(). */
 #pragma once
 
 #include <stdbool.h>
