@@ -236,7 +236,7 @@ enum closing closing_print(FILE *file, const struct survey *survey, bool is_plai
         print_step(file, &nodes);
         return CLOSING_GOES_ON;
     }
-    const uint64_t open_to_all = nodes.members & cluster_find(survey, "open", "yes");
+    const uint64_t open_to_all = nodes.members & cluster_find_open(survey, "open", "yes");
     if (open_to_all != 0) {
         (void)fprintf(file, "All connections are encrypted.\n\n");
         print_nodes(file, &nodes, open_to_all,

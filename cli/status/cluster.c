@@ -38,6 +38,17 @@ void cluster_put_nodes(FILE *facts, const char *name, const struct survey *surve
         }
 }
 
+/* Users are the same at all nodes: a follower that says otherwise than its leader has yet to hear of
+ * them. */
+uint64_t cluster_find_open(const struct survey *survey, const char *name, const char *value)
+{
+    const struct survey_node *leader = survey_leader(survey);
+
+    return leader != NULL && survey_is(leader, "guard", "users")
+               ? 0
+               : cluster_find(survey, name, value);
+}
+
 /* -- Certificates ------------------------------------------------------------------------------ */
 
 uint64_t cluster_find_mistaken(const struct survey *survey)
@@ -255,8 +266,8 @@ static void put_reason(FILE *facts, const struct survey_node *node)
 void cluster_put_facts(FILE *facts, const struct survey *survey, const char *self)
 {
     uint64_t slow = cluster_find(survey, "disk_slow", "yes");
-    uint64_t open = cluster_find(survey, "open", "yes");
-    uint64_t without = cluster_find(survey, "password", "no");
+    uint64_t open = cluster_find_open(survey, "open", "yes");
+    uint64_t without = cluster_find_open(survey, "password", "no");
     uint64_t plain =
         cluster_find(survey, "peer_tls", "allow") | cluster_find(survey, "client_tls", "allow");
     bool has_password = cluster_find(survey, "password", "yes") != 0;

@@ -11,6 +11,8 @@ bool cluster_has_leader(const struct survey *survey);
 bool cluster_is_rival(const struct survey *survey, const struct survey_node *node);
 /* The set of nodes whose `status` has this value: bit i is node i of the survey. */
 uint64_t cluster_find(const struct survey *survey, const char *name, const char *value);
+/* The same for a line that says that clients need no password; none if the users say otherwise. */
+uint64_t cluster_find_open(const struct survey *survey, const char *name, const char *value);
 /* The nodes whose certificate clients will not accept, and those whose certificate ends within
  * CLUSTER_ENDING_DAYS, by the clock of the node. */
 #define CLUSTER_ENDING_DAYS 30

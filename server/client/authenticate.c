@@ -130,12 +130,16 @@ static void refresh(struct clients *clients)
                                error.text);
 }
 
-bool clients_are_open(const struct clients *clients)
+bool clients_is_default_open(const struct clients *clients)
 {
     const struct rights *fallback = clients->users.fallback;
 
-    return clients->limits.passwords == NULL &&
-           (fallback == NULL || (fallback->is_on && !fallback->needs_password));
+    return fallback == NULL || (fallback->is_on && !fallback->needs_password);
+}
+
+bool clients_are_open(const struct clients *clients)
+{
+    return clients->limits.passwords == NULL && clients_is_default_open(clients);
 }
 
 void client_begin_as_default(struct client *client)

@@ -140,6 +140,8 @@ struct kv;
 void clients_change_users(struct clients *clients, const struct kv *kv);
 /* Whether nobody needs a password to be the default user. */
 bool clients_are_open(const struct clients *clients);
+/* The same by the user `default` alone, whatever PasswordFile is. */
+bool clients_is_default_open(const struct clients *clients);
 /* Whether a user has the rights with this mark now (redis/rights.h); `rights`: set to them. */
 struct rights;
 bool clients_have_rights(const struct clients *clients, uint32_t mark,

@@ -54,6 +54,16 @@ bool node_is_open(const struct node *node)
            !config_needs_certificates(node->config);
 }
 
+/* What keeps out a client that has nothing to show. The first is the same at all nodes. */
+static const char *find_guard(const struct node *node)
+{
+    if (!clients_is_default_open(node->clients))
+        return "users";
+    if (!clients_are_open(node->clients))
+        return "file";
+    return config_needs_certificates(node->config) ? "certificates" : "none";
+}
+
 static void put_access(const struct node_fact_writer *to, const struct node *node)
 {
     const bool has_file = node->config->password_file[0] != '\0';
@@ -61,6 +71,7 @@ static void put_access(const struct node_fact_writer *to, const struct node *nod
     put_bool(to, "password", !clients_are_open(node->clients));
     put_bool(to, "password_public", has_file && node->passwords.valid.is_public);
     put_bool(to, "open", node_is_open(node));
+    put_word(to, "guard", find_guard(node));
 }
 
 /* Who may read along between clients and this node. */
