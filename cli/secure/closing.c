@@ -7,6 +7,7 @@
 #include "cli/columns.h"
 #include "cli/secure/steps.h"
 #include "cli/status/cluster.h"
+#include "cli/status/links.h"
 #include "server/base/date.h"
 
 /* Nodes as sets, like those of cluster_find(). */
@@ -14,6 +15,7 @@ struct nodes {
     const struct survey *survey;
     uint64_t members, silent, old;
     uint64_t without_key, without_certificate, mistaken, ending;
+    uint64_t with_other_key, with_old_certificate;
     uint64_t open_links, open_clients; /* these accept plain ones */
     uint64_t with_plain_links, with_plain_clients;
 };
@@ -25,6 +27,22 @@ static uint64_t plain_clients(const struct survey_node *node, bool is_plain)
     if (survey_is(node, "clients_plain_from", "none") || all < with + is_plain)
         return 0;
     return all - with - is_plain;
+}
+
+/* Those that the others refuse; where that is not clear, all that refuse any. */
+static uint64_t find_other_keys(const struct survey *survey)
+{
+    uint64_t refused = 0, refusing = 0;
+
+    for (int i = 0; i < survey->count; i++) {
+        const struct survey_node *node = &survey->nodes[i];
+        if (links_lacks_key(survey, node))
+            refused |= UINT64_C(1) << i;
+        if (survey_find(node->status, "other_key").size > 0 &&
+            !survey_is(node, "other_key", "none"))
+            refusing |= UINT64_C(1) << i;
+    }
+    return refused != 0 ? refused : refusing;
 }
 
 static void sort(struct nodes *nodes, bool is_plain)
@@ -52,6 +70,8 @@ static void sort(struct nodes *nodes, bool is_plain)
         nodes->members & ~nodes->silent & ~cluster_find(survey, "plain_links", "none");
     nodes->mistaken = nodes->members & cluster_find_mistaken(survey);
     nodes->ending = nodes->members & cluster_find_ending(survey);
+    nodes->with_other_key = nodes->without_key != 0 ? 0 : nodes->members & find_other_keys(survey);
+    nodes->with_old_certificate = nodes->members & cluster_find(survey, "certificate_kept", "yes");
 }
 
 /* -- The table --------------------------------------------------------------------------------- */
@@ -151,6 +171,27 @@ static void print_reload(FILE *file, const struct nodes *nodes)
                   steps_reload(cluster_find(nodes->survey, "service", "yes") != 0));
 }
 
+static void print_other_key(FILE *file, const struct nodes *nodes)
+{
+    print_nodes(file, nodes, nodes->with_other_key,
+                ": another cluster key than other nodes have.\n  Give all the same ClusterKeyFile");
+    print_reload(file, nodes);
+}
+
+/* All nodes may have the same files, so the first one speaks for the others. */
+static void print_old_certificate(FILE *file, const struct nodes *nodes)
+{
+    int first = 0;
+
+    while ((nodes->with_old_certificate >> first & 1) == 0)
+        first++;
+    const struct survey_text fault =
+        survey_find(nodes->survey->nodes[first].status, "certificate_fault");
+    print_nodes(file, nodes, nodes->with_old_certificate, ": the old certificate stays in use: ");
+    (void)fprintf(file, "%.*s.\n  Mend the files", fault.size, fault.bytes);
+    print_reload(file, nodes);
+}
+
 /* Steps that come before all others. Returns whether there is one. */
 static bool print_first_step(FILE *file, const struct nodes *nodes)
 {
@@ -164,6 +205,10 @@ static bool print_first_step(FILE *file, const struct nodes *nodes)
             "secure init\n",
             nodes->without_key == nodes->members ? "Nothing is encrypted"
                                                  : "Clients cannot speak TLS");
+    else if (nodes->with_other_key != 0)
+        print_other_key(file, nodes);
+    else if (nodes->with_old_certificate != 0)
+        print_old_certificate(file, nodes);
     else if (nodes->mistaken != 0)
         print_nodes(file, nodes, nodes->mistaken,
                     ": clients do not accept the certificate.\n  Make another one:\n    raftkv "
@@ -236,15 +281,16 @@ enum closing closing_print(FILE *file, const struct survey *survey, bool is_plai
         print_step(file, &nodes);
         return CLOSING_GOES_ON;
     }
-    const uint64_t open_to_all = nodes.members & cluster_find_open(survey, "open", "yes");
+    const uint64_t open_to_all = nodes.members & cluster_find_open(survey, "guard", "none");
     if (open_to_all != 0) {
         (void)fprintf(file, "All connections are encrypted.\n\n");
         print_nodes(file, &nodes, open_to_all,
-                    ": clients of other machines need no password.\n  Make users for them: raftkv "
+                    ": clients need no password.\n  Make users for them: raftkv "
                     "user add --help. When all log in, let in nobody else:\n    raftkv user set "
                     "default --new-password\n");
         return CLOSING_GOES_ON;
     }
-    (void)fprintf(file, "The cluster is closed: all connections are encrypted.\n");
+    (void)fprintf(
+        file, "The cluster is closed: all connections are encrypted, and clients must log in.\n");
     return CLOSING_DONE;
 }

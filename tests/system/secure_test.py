@@ -90,7 +90,7 @@ def close(cluster, nodes):
     text = cluster.config.read_text().replace('"PeerTls": "allow"', '"PeerTls": "require", "ClientTls": "require"')
     cluster.config.write_text(text)
     reload(cluster, said)
-    eventually("the links are encrypted", lambda: raftkv(cluster, "secure", "status").count(" none ") == 3)
+    eventually("the links are encrypted", lambda: "need no password" in raftkv(cluster, "secure", "status", code=1))
     refused = raftkv(cluster, "--connect", nodes, "get", "key", code=2)
     check("needs TLS: give --ca FILE" in refused, f"who speaks plain hears why: {refused}")
 

@@ -145,14 +145,32 @@ static const struct {
     { "all is closed",
       { CLOSED, CLOSED, CLOSED },
       CLOSING_DONE,
-      "The cluster is closed: all connections are encrypted.\n" },
+      "The cluster is closed: all connections are encrypted, and clients must log in.\n" },
     { "strangers may speak TLS too",
-      { CLOSED "open no\n", CLOSED "open yes\n", CLOSED "open no\n" },
+      { CLOSED "guard file\n", CLOSED "open no\nguard none\n", CLOSED "guard certificates\n" },
       CLOSING_GOES_ON,
-      "All connections are encrypted.\n\nNode 1: clients of other machines need no password.\n  "
+      "All connections are encrypted.\n\nNode 1: clients need no password.\n  "
       "Make users for them: raftkv user add --help. When all log in, let in nobody else:\n    "
       "raftkv "
       "user set default --new-password\n" },
+    { "followers have yet to hear of the users",
+      { CLOSED "role leader\nguard users\n", CLOSED "guard none\n", CLOSED "guard none\n" },
+      CLOSING_DONE,
+      "The cluster is closed: all connections are encrypted, and clients must log in.\n" },
+    { "one has another key",
+      { CLOSED "role leader\nother_key 2\n", CLOSED "other_key 2\n", CLOSED "other_key 0,1\n" },
+      CLOSING_GOES_ON,
+      "Node 2: another cluster key than other nodes have.\n  Give all the same "
+      "ClusterKeyFile, " RELOAD },
+    { "two followers have no key in common",
+      { CLOSED "role leader\nother_key none\n", CLOSED "other_key 2\n", CLOSED "other_key 1\n" },
+      CLOSING_GOES_ON,
+      "Nodes 1, 2: another cluster key than other nodes have.\n  Give all the same "
+      "ClusterKeyFile, " RELOAD },
+    { "one cannot use its new certificate",
+      { CLOSED, CLOSED "certificate_kept yes\ncertificate_fault a.crt is for db1\n", CLOSED },
+      CLOSING_GOES_ON,
+      "Node 1: the old certificate stays in use: a.crt is for db1.\n  Mend the files, " RELOAD },
     { "a certificate ends soon",
       { CLOSED "certificate_until 2026-02-01T00:00:00.000Z\n", CLOSED, CLOSED },
       CLOSING_GOES_ON,
