@@ -285,9 +285,12 @@ enum closing closing_print(FILE *file, const struct survey *survey, bool is_plai
     if (open_to_all != 0) {
         (void)fprintf(file, "All connections are encrypted.\n\n");
         print_nodes(file, &nodes, open_to_all,
-                    ": clients need no password.\n  Make users for them: raftkv "
-                    "user add --help. When all log in, let in nobody else:\n    raftkv user set "
-                    "default --new-password\n");
+                    ": clients need no password.\n"
+                    "  Make users for them (raftkv user add --help), and one for yourself:\n"
+                    "    (umask 077; raftkv user add admin '~*' '&*' +@all > admin.password)\n"
+                    "  When all clients log in as their users, let in nobody else:\n"
+                    "    raftkv --user admin --password-file admin.password user set default off\n"
+                    "  From then on, raftkv needs these two options too.\n");
         return CLOSING_GOES_ON;
     }
     (void)fprintf(

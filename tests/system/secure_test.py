@@ -14,6 +14,8 @@ import subprocess
 from cluster import CALM, Cluster, Settings, check, eventually, patience, run
 from libraries import CLIENTS, has_npm, python_with_redis
 
+USERS = CLIENTS.parent.parent / "docs" / "users.md"
+
 
 def call(cluster, *words, **more):
     """Where server.json is, as an operator types it."""
@@ -26,6 +28,11 @@ def raftkv(cluster, *words, code=0, **more):
     done = call(cluster, *words, **more)
     check(done.returncode == code, f"raftkv {' '.join(words)} ends with {code}: {done.returncode}, {done.stdout}")
     return done.stdout
+
+
+def type_in(cluster, command):
+    subprocess.run(command, shell=True, cwd=cluster.directory, stdout=subprocess.DEVNULL, check=True,
+                   env={**os.environ, "PATH": f"{cluster.build / 'cli'}:{os.environ['PATH']}"})
 
 
 @contextlib.contextmanager
@@ -81,6 +88,7 @@ def a_running_cluster_is_closed_by_the_manual(build):
             renew(cluster)
             said = raftkv(cluster, "status")
             check({line.split()[3] for line in re.findall(r"^ +\d .*", said, re.M)} == {term}, f"no election: {said}")
+        let_in_users_alone(cluster)
 
 
 def close(cluster, nodes):
@@ -93,6 +101,17 @@ def close(cluster, nodes):
     eventually("the links are encrypted", lambda: "need no password" in raftkv(cluster, "secure", "status", code=1))
     refused = raftkv(cluster, "--connect", nodes, "get", "key", code=2)
     check("needs TLS: give --ca FILE" in refused, f"who speaks plain hears why: {refused}")
+
+
+def let_in_users_alone(cluster):
+    commands = re.findall(r"^    (.*)", raftkv(cluster, "secure", "status", code=1).split("no password")[1], re.M)
+    check(len(commands) == 2 and all(command in USERS.read_text() for command in commands),
+          f"it advises what the manual does: {commands}")
+    for command in commands:
+        type_in(cluster, command)
+    login = "--user", "admin", "--password-file", "admin.password"
+    check("open" not in raftkv(cluster, *login, "status"), "no follower counts as open for being late")
+    check("The cluster is closed" in raftkv(cluster, *login, "secure", "status"), "nothing is left to do")
 
 
 def distrust(cluster):

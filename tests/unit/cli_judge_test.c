@@ -533,8 +533,8 @@ static const struct {
       { { "0 1 2 3 4", SURVEY_ANSWERED, "password no\nopen yes\n", 0 } },
       "open -: Clients of other machines need no password on nodes 0, 1, 2, 3, 4. | If not "
       "all of them may read and write everything, set PasswordFile in server.json, and restart the "
-      "nodes one by one; or give the user `default` a password: raftkv user set default "
-      "--new-password |  | \n" },
+      "nodes one by one; or make users for the clients and for yourself, and when all log in as "
+      "theirs: raftkv user set default off |  | \n" },
     { "connections may be plain",
       { { "0 3", SURVEY_ANSWERED, "client_tls allow\npeer_tls require\n", 0 },
         { "1 2", SURVEY_ANSWERED, "client_tls require\npeer_tls allow\n", 0 } },

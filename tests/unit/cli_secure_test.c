@@ -149,10 +149,12 @@ static const struct {
     { "strangers may speak TLS too",
       { CLOSED "guard file\n", CLOSED "open no\nguard none\n", CLOSED "guard certificates\n" },
       CLOSING_GOES_ON,
-      "All connections are encrypted.\n\nNode 1: clients need no password.\n  "
-      "Make users for them: raftkv user add --help. When all log in, let in nobody else:\n    "
-      "raftkv "
-      "user set default --new-password\n" },
+      "All connections are encrypted.\n\nNode 1: clients need no password.\n"
+      "  Make users for them (raftkv user add --help), and one for yourself:\n"
+      "    (umask 077; raftkv user add admin '~*' '&*' +@all > admin.password)\n"
+      "  When all clients log in as their users, let in nobody else:\n"
+      "    raftkv --user admin --password-file admin.password user set default off\n"
+      "  From then on, raftkv needs these two options too.\n" },
     { "followers have yet to hear of the users",
       { CLOSED "role leader\nguard users\n", CLOSED "guard none\n", CLOSED "guard none\n" },
       CLOSING_DONE,
