@@ -12,10 +12,31 @@
 
 /* -- server.json ------------------------------------------------------------------------------- */
 
+/* Names each mistake once, and returns whether the certificate is good for a node. `only`: the node
+ * of this machine; NULL: it may be any, and each may have a certificate of its own. */
+static bool check_certificate(const struct cli *cli, const struct config_server *only)
+{
+    struct error error, before = { 0 };
+    bool is_good = false;
+
+    for (int i = 0; i < cli->config.server_count; i++) {
+        const struct config_server *server = &cli->config.servers[i];
+        if (only != NULL && server != only)
+            continue;
+        if (node_check_certificate(cli->os, &cli->config, server->host, &error) == 0) {
+            is_good = true;
+        } else if (strcmp(error.text, before.text) != 0) {
+            (void)cli_say(0, "%s", error.text);
+            before = error;
+        }
+    }
+    return is_good;
+}
+
 int run_check_config(struct cli *cli)
 {
     struct error error;
-    uint32_t id;
+    uint32_t id = 0;
 
     int code = cli_read_config(cli);
     if (code != 0)
@@ -31,6 +52,8 @@ int run_check_config(struct cli *cli)
         (void)cli_say(0, "%s", error.text);
     if (config_is_open(&cli->config, &error))
         (void)cli_say(0, "%s", error.text);
+    if (!check_certificate(cli, cli->arguments.count > 0 ? config_find(&cli->config, id) : NULL))
+        return CLI_NO;
     printf("%s: good, %d server%s\n", cli->config.file, cli->config.server_count,
            cli->config.server_count == 1 ? "" : "s");
     return CLI_DONE;

@@ -150,6 +150,11 @@ static int serve(struct os *os, const struct options *options)
     case OPTIONS_CHECK_CONFIG:
         if (config_is_open(&config, &error))
             report_warn("raftkv-server: %s", error.text);
+        if (node_check_certificate(
+                os, &config,
+                (options->has_id ? config_find(&config, options->id) : config.servers)->host,
+                &error) < 0)
+            report_warn("raftkv-server: %s", error.text);
         printf("%s: good, %d servers\n", config.file, config.server_count);
         return 0;
     case OPTIONS_VERIFY:

@@ -1,5 +1,6 @@
 #include "server/node/encryption.h"
 
+#include <errno.h>
 #include <string.h>
 
 #include "server/base/date.h"
@@ -148,4 +149,20 @@ int node_check_encryption(struct os *os, const struct config *config, struct err
     code = server == NULL ? error->code : 0;
     tls_context_free(server);
     return code;
+}
+
+int node_check_certificate(struct os *os, const struct config *config, const char *host,
+                           struct error *error)
+{
+    const char *file = config->certificate_file;
+    struct tls_certificate certificate;
+    char text[TLS_MISTAKE_MAX];
+
+    if (file[0] == '\0')
+        return 0;
+    int code = tls_certificate_read(os, file, host, &certificate, error);
+    if (code < 0 || tls_certificate_mistake(&certificate, host, os_wall_ms(os), text) == NULL)
+        return code;
+    return error_set(error, -EKEYREJECTED, "CertificateFile: clients will not accept %s: it %s",
+                     file, text);
 }

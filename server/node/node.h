@@ -59,6 +59,10 @@ void node_free(struct node *node); /* accepts NULL */
 /* Checks the files that the configuration names, except the data, as a start would. Returns 0, or
  * -errno with `error` set. */
 int node_check_files(struct os *os, const struct config *config, struct error *error);
+/* Whether clients will accept the certificate, if there is one, from a node at `host`. It starts in
+ * any case. Returns as above. */
+int node_check_certificate(struct os *os, const struct config *config, const char *host,
+                           struct error *error);
 
 /* -- Users (docs/users.md), checked as a node does --------------------------------------------- */
 

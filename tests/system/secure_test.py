@@ -179,6 +179,30 @@ def mistakes_change_nothing(build):
         refuse("cannot read './secure/ca.key'", "renew")
 
 
+def days_later(build, days):
+    """An environment whose clock is wrong."""
+    return {**os.environ, "LD_PRELOAD": f"{build}/tests/system/libwrong_clock.so", "WRONG_CLOCK_WHILE": "/",
+            "WRONG_CLOCK_S": str(days * 86400)}
+
+
+def a_bad_certificate_is_named(build):
+    with Cluster(build, 1) as cluster:
+        raftkv(cluster, "secure", "init")
+        cluster.settings.update(CertificateFile="secure/node.crt", CertificateKeyFile="secure/node.key")
+        cluster.write_config("server.json")
+        check("good" in raftkv(cluster, "check", "config"), "it is good")
+        moved = cluster.settings_of()
+        moved["Servers"][0]["Host"] = "127.0.0.2"
+        cluster.write_config("moved.json", moved)
+        said = raftkv(cluster, "--config", "moved.json", "check", "config", "0", code=1)
+        check(", not 127.0.0.2" in said and "good" not in said, f"not for another name: {said}")
+        if Settings.sanitized:
+            return  # a sanitizer wants to be loaded before the library that sets the clock
+        for days, mistake in (400, "expired on 20"), (-5, "is not valid before 20"):
+            said = raftkv(cluster, "check", "config", code=1, env=days_later(build, days))
+            check(mistake in said, f"nor at another time: {said}")
+
+
 def an_authority_has_a_successor_in_time(build):
     if Settings.sanitized:
         return  # a sanitizer wants to be loaded before the library that sets the clock
@@ -187,13 +211,11 @@ def an_authority_has_a_successor_in_time(build):
         for day, certificates, keys, said in ((3000, 1, 1, "Clients notice nothing"), (3300, 2, 2, "Give clients the"),
                                               (3500, 2, 2, "Give clients the"), (3600, 2, 1, "A new authority"),
                                               (3700, 2, 1, "Clients notice nothing")):
-            clock = {"LD_PRELOAD": f"{build}/tests/system/libwrong_clock.so", "WRONG_CLOCK_WHILE": "/",
-                     "WRONG_CLOCK_S": str(day * 86400)}
-            check(said in raftkv(cluster, "secure", "renew", env={**os.environ, **clock}), f"on day {day}: {said}")
+            check(said in raftkv(cluster, "secure", "renew", env=days_later(build, day)), f"on day {day}: {said}")
             count = [(cluster.directory / "secure" / name).read_text().count("BEGIN") for name in ("ca.crt", "ca.key")]
             check(count == [certificates, keys], f"on day {day}, there are {count} certificates and keys")
 
 
 if __name__ == "__main__":
     run(a_running_cluster_is_closed_by_the_manual, clients_of_redis_know_the_nodes, mistakes_change_nothing,
-        an_authority_has_a_successor_in_time, seconds=60)
+        a_bad_certificate_is_named, an_authority_has_a_successor_in_time, seconds=60)
