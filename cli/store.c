@@ -159,8 +159,15 @@ void store_leave(struct store *store)
     store->place = (store->place + 1) % store->cli->places.count;
 }
 
+static bool begins_with(const struct store_answer *error, const char *code)
+{
+    size_t size = strlen(code);
+
+    return error->size > size && memcmp(error->bytes, code, size) == 0 && error->bytes[size] == ' ';
+}
+
 /* Connects to the node and sends a PING. Returns whether it accepts us. `wants_password`: it
- * answers, but wants a password or another one. It may also want TLS. */
+ * answers, but wants a password or another one. Any other refusal stays at the front of the input. */
 static bool greet(struct store *store, bool *wants_password)
 {
     struct cli *cli = store->cli;
@@ -168,7 +175,6 @@ static bool greet(struct store *store, bool *wants_password)
     uint64_t timeout_ns = cli->timeout_ns < GREETING_NS ? cli->timeout_ns : GREETING_NS;
     uint64_t deadline_ns = os_now_ns(cli->os) + timeout_ns;
     const char *password = cli->password;
-    struct connection_fault fault;
     bool answers = true;
 
     connection_start(&store->connection, &cli->network, &cli->places.items[store->place]);
@@ -183,8 +189,10 @@ static bool greet(struct store *store, bool *wants_password)
         store_ask(store, 1, (struct store_word[]){ STORE_TEXT("PING") });
         /* the answer to AUTH; that to PING tells whether the default user needs a password */
         answers = take_answers(store, deadline_ns, 1, &answer);
-        *wants_password = answers && user != NULL && answer.type == STORE_ERROR;
-        if (*wants_password)
+        const bool is_refused = answers && answer.type == STORE_ERROR;
+        const bool is_wrong = is_refused && begins_with(&answer, "WRONGPASS");
+        *wants_password = is_wrong && user != NULL;
+        if (is_refused && (user != NULL || !(is_wrong || begins_with(&answer, "ERR AUTH"))))
             return false;
     } else {
         store_ask(store, 1, (struct store_word[]){ STORE_TEXT("PING") });
@@ -192,8 +200,7 @@ static bool greet(struct store *store, bool *wants_password)
     answers = answers && take_answers(store, deadline_ns, 1, &answer);
     /* The user may have no right to PING. */
     bool is_denied = answers && store_is_denied(&answer);
-    *wants_password = answers && answer.type == STORE_ERROR && !is_denied &&
-                      !connection_find_fault(&store->connection, &fault);
+    *wants_password = answers && answer.type == STORE_ERROR && begins_with(&answer, "NOAUTH");
     return answers && (answer.type == STORE_WORD || is_denied);
 }
 
@@ -233,14 +240,23 @@ static int choose_database(struct store *store)
 
 static void write_reason(const struct connection *connection, char *text, size_t size)
 {
+    const uint8_t *front = buffer_front(&connection->in);
     struct connection_fault fault;
     char place[PLACE_TEXT_MAX];
+    int end = 1;
 
-    if (connection->in.size > 0 && !connection_find_fault(connection, &fault))
-        (void)snprintf(text, size, "%s does not know Redis's protocol: is it an older raftkv?",
-                       place_text(&connection->place, place));
-    else
+    if (connection->in.size == 0 || connection_find_fault(connection, &fault)) {
         (void)connection_reason(connection, text, size);
+        return;
+    }
+    while ((size_t)end < connection->in.size && front[end] >= ' ' && front[end] <= '~')
+        end++;
+    (void)place_text(&connection->place, place);
+    if (*front == '-')
+        (void)snprintf(text, size, "%s says: %.*s", place, end - 1, (const char *)front + 1);
+    else
+        (void)snprintf(text, size, "%s does not know Redis's protocol: is it an older raftkv?",
+                       place);
 }
 
 /* Tries each node once. Returns like choose_database(): -1, with the reason of the last one, if no
@@ -326,13 +342,6 @@ int store_count_keys(struct store *store, uint64_t keys[static KV_DATABASES])
 }
 
 /* -- Errors ------------------------------------------------------------------------------------ */
-
-static bool begins_with(const struct store_answer *error, const char *code)
-{
-    size_t size = strlen(code);
-
-    return error->size > size && memcmp(error->bytes, code, size) == 0 && error->bytes[size] == ' ';
-}
 
 static const struct {
     const char *code;

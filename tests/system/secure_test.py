@@ -99,8 +99,9 @@ def close(cluster, nodes):
     cluster.config.write_text(text)
     reload(cluster, said)
     eventually("the links are encrypted", lambda: "need no password" in raftkv(cluster, "secure", "status", code=1))
-    refused = raftkv(cluster, "--connect", nodes, "get", "key", code=2)
-    check("needs TLS: give --ca FILE" in refused, f"who speaks plain hears why: {refused}")
+    for login in {}, {"RAFTKV_PASSWORD": "x"}, {"RAFTKV_USER": "admin", "RAFTKV_PASSWORD": "x"}:
+        refused = raftkv(cluster, "--connect", nodes, "get", "key", code=2, env={**os.environ, **login})
+        check("needs TLS: give --ca FILE" in refused, f"who speaks plain hears why, with {login} too: {refused}")
 
 
 def let_in_users_alone(cluster):

@@ -189,6 +189,9 @@ def a_follower_asks_before_it_answers_by_itself(build):
             third.kill()
             check(b"redis_version" in admin.value("INFO"), "without a leader, the node still says how it is")
             check("leader" in refusal(admin, "ACL", "LOG", "RESET"), "but changes nothing")
+        said = call(cluster, "--connect", f"{follower.host}:{follower.client_port}", "--timeout", "1", "get", "k",
+                    login={"RAFTKV_USER": "admin", "RAFTKV_PASSWORD": "pw"}).stderr
+        check(b"leader" in said, f"raftkv does not blame the password: {said}")
         with follower.connect() as connection:
             check(connection.ask(b"login admin pw\r\n").code == "OK", "an operator logs in")
             check(connection.ask(b"snapshot\r\n").code == "OK", "and can save what there is")
