@@ -382,7 +382,9 @@ static void explain_certificate(const struct connection *connection, const char 
     }
     (void)snprintf(fault->what, sizeof fault->what, "%s: %s", place, reason);
     (void)snprintf(fault->remedy, sizeof fault->remedy, "%s",
-                   strstr(reason, "expired") != NULL   ? "raftkv secure renew"
+                   strstr(reason, "expired") != NULL ? "raftkv secure renew"
+                   : strstr(reason, "not valid before") != NULL
+                       ? "compare the clock of this machine with that of the one that made it"
                    : connection->code == -EKEYREJECTED ? "see --ca and --cert"
                                                        : "its log says more");
 }

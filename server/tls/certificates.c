@@ -85,8 +85,9 @@ const char *tls_certificate_mistake(const struct tls_certificate *certificate, c
         (void)snprintf(text, TLS_MISTAKE_MAX, "expired on %.*s", DATE_DAY,
                        date_text(certificate->ends_ms, date));
     else if (certificate->begins_ms > unix_ms)
-        (void)snprintf(text, TLS_MISTAKE_MAX, "is not valid before %.*s", DATE_DAY,
-                       date_text(certificate->begins_ms, date));
+        (void)snprintf(text, TLS_MISTAKE_MAX,
+                       "is not valid before %.*s UTC, which this machine's clock has not reached",
+                       DATE_MINUTE, date_text(certificate->begins_ms, date));
     else if (!certificate->is_for_host)
         (void)snprintf(text, TLS_MISTAKE_MAX, "is for %s, not %s",
                        certificate->names[0] == '\0' ? "no host" : certificate->names, host);

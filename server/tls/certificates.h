@@ -41,7 +41,7 @@ const struct tls_certificate *tls_server_certificate(const struct tls_context *s
 int tls_certificate_read(struct os *os, const char *file, const char *host,
                          struct tls_certificate *certificate, struct error *error);
 /* Why clients that ask for `host`, about which the certificate was asked, will not accept it at this
- * time: "expired on 2027-03-01", "is not valid before 2026-03-01", "is for db0, db1, not db2". NULL:
+ * time: "expired on 2027-03-01", "is not valid before …", "is for db0, db1, not db2". NULL:
  * they will. */
 #define TLS_MISTAKE_MAX (TLS_NAMES_MAX + 512)
 const char *tls_certificate_mistake(const struct tls_certificate *certificate, const char *host,

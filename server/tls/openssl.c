@@ -206,8 +206,6 @@ static const char *judge_certificate(const struct engine *engine)
     switch (SSL_get_verify_result(engine->ssl)) {
     case X509_V_ERR_CERT_HAS_EXPIRED:
         return "its certificate has expired";
-    case X509_V_ERR_CERT_NOT_YET_VALID:
-        return "its certificate is not valid yet";
     case X509_V_ERR_SELF_SIGNED_CERT_IN_CHAIN:
     case X509_V_ERR_DEPTH_ZERO_SELF_SIGNED_CERT:
     case X509_V_ERR_UNABLE_TO_GET_ISSUER_CERT:

@@ -11,6 +11,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "server/base/date.h"
 #include "server/tls/openssl.h"
 
 #define GROUP_P256 0x17 /* RFC 8446, 4.2.7 */
@@ -237,17 +238,26 @@ static int on_verified(int is_good, X509_STORE_CTX *store)
     SSL *ssl = X509_STORE_CTX_get_ex_data(store, SSL_get_ex_data_X509_STORE_CTX_idx());
     struct engine *engine = SSL_get_app_data(ssl);
     const int code = X509_STORE_CTX_get_error(store);
-    char names[TLS_NAMES_MAX];
+    const bool is_early = code == X509_V_ERR_CERT_NOT_YET_VALID;
+    char names[TLS_NAMES_MAX], date[DATE_SIZE];
 
-    if (is_good ||
-        (code != X509_V_ERR_HOSTNAME_MISMATCH && code != X509_V_ERR_IP_ADDRESS_MISMATCH) ||
-        engine->reason != NULL)
+    if (is_good || engine->reason != NULL ||
+        (code != X509_V_ERR_HOSTNAME_MISMATCH && code != X509_V_ERR_IP_ADDRESS_MISMATCH &&
+         !is_early))
         return is_good;
-    engine_print_hosts(X509_STORE_CTX_get0_cert(store), names, sizeof names);
     engine->reason = malloc(sizeof names + 32);
-    if (engine->reason != NULL)
-        (void)snprintf(engine->reason, sizeof names + 32, "its certificate is for %s",
-                       names[0] == '\0' ? "no host" : names);
+    if (engine->reason == NULL)
+        return 0;
+    if (is_early) {
+        const ASN1_TIME *begins = X509_get0_notBefore(X509_STORE_CTX_get_current_cert(store));
+        (void)snprintf(engine->reason, sizeof names + 32,
+                       "its certificate is not valid before %.*s UTC", DATE_MINUTE,
+                       date_text(unix_ms(begins), date));
+        return 0;
+    }
+    engine_print_hosts(X509_STORE_CTX_get0_cert(store), names, sizeof names);
+    (void)snprintf(engine->reason, sizeof names + 32, "its certificate is for %s",
+                   names[0] == '\0' ? "no host" : names);
     return 0;
 }
 

@@ -202,6 +202,9 @@ def a_bad_certificate_is_named(build):
         for days, mistake in (400, "expired on 20"), (-5, "is not valid before 20"):
             said = raftkv(cluster, "check", "config", code=1, env=days_later(build, days))
             check(mistake in said, f"nor at another time: {said}")
+        cluster.start()
+        said = raftkv(cluster, "get", "key", code=2, env=days_later(build, -5))
+        check("is not valid before 20" in said and "clock" in said, f"a client that is behind hears why: {said}")
 
 
 def an_authority_has_a_successor_in_time(build):

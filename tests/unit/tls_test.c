@@ -3,6 +3,7 @@
 #define _GNU_SOURCE
 #include <check.h>
 #include <errno.h>
+#include <fnmatch.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -434,7 +435,7 @@ static const struct {
     { "an old certificate", "db0", "db0", -2, -1, NOBODY, NULL, false,
       "its certificate has expired", "our certificate has expired" },
     { "an early certificate", "db0", "db0", 1, 2, NOBODY, NULL, false,
-      "its certificate is not valid yet", "it does not accept our certificate" },
+      "its certificate is not valid before 2*T*:* UTC", "it does not accept our certificate" },
     { "no user", "db0", "db0", -1, 1, NOBODY, NULL, true, "it asks for a certificate",
       "it has shown no certificate" },
     { "a stranger's user", "db0", "db0", -1, 1, THEIRS, "worker", false,
@@ -473,7 +474,7 @@ START_TEST(who_comes_with_the_right_certificate_gets_in)
         const char *wanted = i == 0 ? visits[_i].reason : visits[_i].node_reason;
         const char *reason = tls_reason(pair.ends[i].tls);
         ck_assert_int_eq(pair.ends[i].code, is_good ? 0 : -EKEYREJECTED);
-        ck_assert_msg(is_good ? reason == NULL : reason != NULL && strcmp(reason, wanted) == 0,
+        ck_assert_msg(is_good ? reason == NULL : reason != NULL && fnmatch(wanted, reason, 0) == 0,
                       "%s: end %d says: %s", visits[_i].name, i, reason);
     }
     ck_assert(tls_user(pair.ends[1].tls, user) == (is_good && visits[_i].user != NULL));
