@@ -404,6 +404,7 @@ bool connection_find_fault(const struct connection *connection, struct connectio
     char place[PLACE_TEXT_MAX];
 
     (void)place_text(&connection->place, place);
+    fault->is_about_certificate = false;
     if (is_refused_in_plain(connection)) {
         (void)snprintf(fault->what, sizeof fault->what, "%s needs TLS", place);
         (void)snprintf(fault->remedy, sizeof fault->remedy,
@@ -415,6 +416,7 @@ bool connection_find_fault(const struct connection *connection, struct connectio
         return false;
     if (!speaks_plain(connection, connection->code)) {
         explain_certificate(connection, place, fault);
+        fault->is_about_certificate = connection->code == -EKEYREJECTED;
         return true;
     }
     (void)snprintf(fault->what, sizeof fault->what, "%s does not speak TLS yet", place);

@@ -81,6 +81,7 @@ size_t connection_need_line(struct connection *connection, size_t offset, uint64
 struct connection_fault {
     char what[CONNECTION_FAULT_MAX]; /* "db0:9000 does not speak TLS yet" */
     char remedy[OS_HOST_MAX + 100];  /* what to do */
+    bool is_about_certificate;       /* both sides speak TLS */
 };
 /* Whether it failed because one side speaks TLS and the other does not, or for a certificate. */
 bool connection_find_fault(const struct connection *connection, struct connection_fault *fault);

@@ -437,7 +437,7 @@ int run_member_list(struct cli *cli)
         const struct survey_node *node = &survey.nodes[i];
         /* A leader adds: leads, up, down, replaces=, behind= and so on. */
         struct survey_text state = skip_words(survey_member(source->members, node->id), 4);
-        const char *contact = survey_contact_name(node->contact);
+        const char *contact = survey_contact_text(node);
         (void)fprintf(file, "%" PRIu32 "\t%s\t%s\t%u\t%.*s\n", node->id, node->role,
                       place_text(&node->place, place), (unsigned)node->log_port,
                       state.size > 0 ? state.size : (int)strlen(contact),

@@ -89,7 +89,7 @@ static void put_node(FILE *file, const struct survey_node *node, bool is_plain)
         (void)fprintf(file, "%s\t\t\t\t\n",
                       until.size == 0 && node->contact == SURVEY_ANSWERED
                           ? "too old"
-                          : survey_contact_name(node->contact));
+                          : survey_contact_text(node));
         return;
     }
     (void)fprintf(file, "%.*s\t%.*s\t%.*s\t%" PRIu64 "\t%.*s\n", links.size, links.bytes,

@@ -219,7 +219,7 @@ static void put_silence(FILE *facts, const struct survey *survey)
     for (int i = 0; i < survey->count; i++) {
         const struct survey_node *node = &survey->nodes[i];
         (void)fprintf(facts, "%s%s (%s)", before, place_text(&node->place, place),
-                      survey_contact_name(node->contact));
+                      survey_contact_text(node));
         before = ", ";
         if (node->contact == SURVEY_DENIED)
             silent = "password";

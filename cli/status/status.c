@@ -41,7 +41,7 @@ static void put_identity(FILE *file, const struct survey_node *node)
         (void)fprintf(file, "%" PRIu32 "\t", node->id);
     (void)fprintf(file, "%s\t", place_text(&node->place, place));
     if (node->contact != SURVEY_ANSWERED)
-        (void)fprintf(file, "%s\t", survey_contact_name(node->contact));
+        (void)fprintf(file, "%s\t", survey_contact_text(node));
     else if (node->id != SURVEY_NO_ID && strcmp(node->role, "learner") == 0)
         (void)fprintf(file, "learner\t");
     else

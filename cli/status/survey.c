@@ -21,6 +21,13 @@ const char *survey_contact_name(enum survey_contact contact)
     return names[contact];
 }
 
+const char *survey_contact_text(const struct survey_node *node)
+{
+    return node->contact == SURVEY_NO_TLS && node->fault.is_about_certificate
+               ? "bad certificate"
+               : survey_contact_name(node->contact);
+}
+
 /* -- Reading lines of answers ------------------------------------------------------------------ */
 
 struct survey_text survey_find(const char *lines, const char *name)

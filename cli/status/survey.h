@@ -66,6 +66,8 @@ void survey_release(struct survey *survey);
 
 /* Returns "answers", "down", "frozen" and so on. */
 const char *survey_contact_name(enum survey_contact contact);
+/* The same for people, who need to know whether it is TLS that is missing. */
+const char *survey_contact_text(const struct survey_node *node);
 
 struct survey_text {
     const char *bytes;

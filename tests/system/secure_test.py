@@ -121,6 +121,8 @@ def distrust(cluster):
     (cluster.directory / "other.json").write_text(cluster.config.read_text().replace("secure/node", "other/node"))
     said = raftkv(cluster, "--config", "other.json", "get", "key", code=2)
     check("signed by nobody who is trusted here" in said, f"it is not asked again: {said}")
+    said = raftkv(cluster, "--config", "other.json", "secure", "status", code=2)
+    check(said.count("bad certificate") == 3, f"it is not TLS that is missing: {said}")
 
 
 def renew(cluster):
