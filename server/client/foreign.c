@@ -12,7 +12,7 @@ static const struct {
     const char *expected; /* NULL: skip the bytes */
 } fronts[] = {
     { "\xef\xbb\xbf", NULL },
-    { "\x16\x03", "expected raftkv's text protocol, not TLS" },
+    { "\x16\x03", "this node does not speak TLS: it has no CertificateFile, or ClientTls is off" },
     { "\x89rkf", "expected a client, not another node: nodes connect to the LogPort" },
     { "*", "this connection speaks the text protocol: open a new one for Redis" },
 };

@@ -101,7 +101,8 @@ static const struct {
         "foreign ERR_CMD_ERR this connection speaks the text protocol: open a new one for "
         "Redis\nend\n"),
     ROW("TLS", "\x16\x03\x01\x02\x00\x01\x00\x01\xfc\x03\x03",
-        "foreign ERR_CMD_ERR expected raftkv's text protocol, not TLS\nend\n"),
+        "foreign ERR_CMD_ERR this node does not speak TLS: it has no CertificateFile, or ClientTls "
+        "is off\nend\n"),
     ROW("another node", "\x89rkf",
         "foreign ERR_CMD_ERR expected a client, not another node: nodes connect to the "
         "LogPort\nend\n"),
