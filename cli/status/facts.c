@@ -101,8 +101,8 @@ static bool is_service(const struct survey *survey, const struct survey_node *no
  * that of a container. `ss` is on nearly every machine; `fuser` is not. */
 #define PROCESS "$(ss -Hltnp sport = :%u | grep -m1 -oP 'raftkv-server\",pid=\\K\\d+')"
 
-/* Writes the commands that start, restart and stop the node, and the one that continues a suspended
- * process. systemd restarts a service that ends by itself, so `stop` must disable it. On SIGTERM, a
+/* Writes the commands that start, restart, reload and stop the node, and the one that continues a
+ * suspended process. systemd restarts a service that ends by itself, so `stop` must disable it. On SIGTERM, a
  * node first transfers its leadership, which takes a moment. */
 static void put_commands(FILE *facts, const struct survey *survey, const struct survey_node *node,
                          uint32_t id)
@@ -113,12 +113,15 @@ static void put_commands(FILE *facts, const struct survey *survey, const struct 
         (void)fprintf(facts,
                       "service yes\nstop systemctl disable --now raftkv@%" PRIu32
                       "\nwake systemctl kill --signal=CONT raftkv@%" PRIu32
+                      "\nreload systemctl reload raftkv@%" PRIu32
                       "\nrestart systemctl restart raftkv@%" PRIu32 "\n",
-                      id, id, id);
+                      id, id, id, id);
         return;
     }
-    (void)fprintf(facts, "service no\nstop kill " PROCESS "\nwake kill -CONT " PROCESS "\nserver ",
-                  port, port);
+    (void)fprintf(facts,
+                  "service no\nstop kill " PROCESS "\nwake kill -CONT " PROCESS
+                  "\nreload kill -HUP " PROCESS "\nserver ",
+                  port, port, port);
     put_server(facts, survey, node);
     if (survey_is(node, "spawned", "yes")) {
         (void)fprintf(facts, "restart kill " PROCESS "\n", port);

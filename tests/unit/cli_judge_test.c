@@ -47,9 +47,7 @@ struct change {
 #define OTHER_KEY(id) \
     "other-key " id ": Node " id \
     " has another cluster key than the others, or none. | Compare ClusterKeyFile: give the node " \
-    "that of the others, and restart it | m" id " | set " PROCESS( \
-        "900" id) "; kill $1; tail --pid=$1 -f /dev/null; raftkv-server --config /etc/r.json " id \
-                  "\n"
+    "that of the others, and let it read that | m" id " | kill -HUP " PROCESS("900" id) "\n"
 #define CUT "cut-link 1: Nodes 1 and 2 are up, but not connected with each other. | "
 #define PORTS \
     "Something between m1 and m2 drops what they send, in one direction at least: let port 8001 " \
