@@ -167,8 +167,15 @@ static void print_plain_clients(FILE *file, const struct nodes *nodes)
 /* Prints the sentence that ends a step in server.json. */
 static void print_reload(FILE *file, const struct nodes *nodes)
 {
-    (void)fprintf(file, ", and let the nodes read it:\n    %s\n",
-                  steps_reload(cluster_find(nodes->survey, "service", "yes") != 0));
+    const struct survey *survey = nodes->survey;
+    uint16_t ports[SURVEY_NODES_MAX];
+    int count = 0;
+
+    for (int i = 0; i < survey->count; i++)
+        if ((nodes->members >> i & 1) != 0)
+            ports[count++] = survey->nodes[i].place.port;
+    (void)fputs(", and let the nodes read it:\n    ", file);
+    steps_print_reload(file, cluster_find(survey, "service", "yes") != 0, ports, count);
 }
 
 static void print_other_key(FILE *file, const struct nodes *nodes)

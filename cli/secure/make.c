@@ -45,9 +45,14 @@ static void show(const struct tls_identity *node, const struct authority *author
                    authority->identity.certificate);
 }
 
-static const char *reload(const struct config *config)
+static void print_reload(const struct config *config)
 {
-    return steps_reload(strcmp(config->file, CONFIG_SERVICE_FILE) == 0);
+    uint16_t ports[CONFIG_SERVERS_MAX];
+
+    for (int i = 0; i < config->server_count; i++)
+        ports[i] = config->servers[i].client_port;
+    steps_print_reload(stdout, strcmp(config->file, CONFIG_SERVICE_FILE) == 0, ports,
+                       config->server_count);
 }
 
 static const char *day(uint64_t unix_ms, char text[static DATE_SIZE])
@@ -101,8 +106,8 @@ static void print_first_steps(const struct cli *cli, const char *folder, bool ha
     }
     printf("\n%d. In server.json, on all machines, add this after the first {\n", number++);
     steps_print_lines(stdout, &steps);
-    printf("\n%d. Let the nodes read it, on all machines:\n     %s\n", number++,
-           reload(&cli->config));
+    printf("\n%d. Let the nodes read it, on all machines:\n     ", number++);
+    print_reload(&cli->config);
     printf("\nFrom then on, clients may speak TLS, and need not. They trust the nodes by\n"
            "%s/" FOLDER_AUTHORITY ", which is no secret. `raftkv secure status` says who\n"
            "does not speak TLS yet, and how to close the cluster.\n",
@@ -225,7 +230,8 @@ int run_secure_renew(struct cli *cli)
     if (steps.host_count > 0)
         printf("\nCopy it to the other machines:\n");
     steps_print_copies(stdout, &steps);
-    printf("\nNodes take it within a minute; at once with: %s\n", reload(&cli->config));
+    printf("\nNodes take it within a minute; at once with:\n     ");
+    print_reload(&cli->config);
     print_authority(&authority, &steps);
     return CLI_DONE;
 }

@@ -114,7 +114,22 @@ void steps_print_lines(FILE *file, const struct steps *steps)
     (void)fputs("\n", file);
 }
 
-const char *steps_reload(bool are_services)
+/* Processes are found by their ports, since other clusters may run on the same machine. */
+void steps_print_reload(FILE *file, bool are_services, const uint16_t *ports, int count)
 {
-    return are_services ? "systemctl reload 'raftkv@*'" : "pkill -HUP -x raftkv-server";
+    const char *before = "kill -HUP $(ss -Hltnp";
+
+    if (are_services) {
+        (void)fputs("systemctl reload 'raftkv@*'\n", file);
+        return;
+    }
+    for (int i = 0; i < count; i++) {
+        int same = 0;
+        while (ports[same] != ports[i])
+            same++;
+        if (same == i)
+            (void)fprintf(file, "%s sport = :%u", before, (unsigned)ports[i]);
+        before = " or";
+    }
+    (void)fputs(" | grep -oP 'raftkv-server\",pid=\\K\\d+')\n", file);
 }

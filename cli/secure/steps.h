@@ -27,5 +27,6 @@ void steps_find(struct steps *steps, const struct cli *cli, const char *folder);
 void steps_print_copies(FILE *file, const struct steps *steps);
 /* The lines for server.json. */
 void steps_print_lines(FILE *file, const struct steps *steps);
-/* The command that lets the nodes of a machine read their files again. */
-const char *steps_reload(bool are_services);
+/* The line that lets the nodes of a machine read their files again. `ports`: those for clients, of all
+ * nodes. */
+void steps_print_reload(FILE *file, bool are_services, const uint16_t *ports, int count);

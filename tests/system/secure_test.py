@@ -6,7 +6,6 @@ import contextlib
 import os
 import re
 import shutil
-import signal
 import socket
 import ssl
 import subprocess
@@ -49,13 +48,13 @@ def load(cluster, *where):
 
 
 def reload(cluster, said):
-    """The command is for all nodes of a machine, and others may run here."""
-    check("\n    pkill -HUP -x raftkv-server\n" in said.replace("     ", "    "), f"it says how: {said}")
-    for node in cluster.nodes:
-        count = len(node.grep("configuration read again"))
-        node.process.send_signal(signal.SIGHUP)
-        eventually("it has read its files", lambda node=node, count=count:
-                   len(node.grep("configuration read again")) > count)
+    """By the command that it has printed."""
+    counts = {node: len(node.grep("configuration read again")) for node in cluster.nodes}
+    command = re.search(r"^ +(kill -HUP .*)", said, re.M)
+    check(command, f"it says how, for these nodes alone: {said}")
+    type_in(cluster, command[1])
+    eventually("all have read their files",
+               lambda: all(len(node.grep("configuration read again")) > count for node, count in counts.items()))
 
 
 def names_of(cluster, node):
@@ -130,7 +129,7 @@ def renew(cluster):
     names = [f"{number}.{'long-name-' * 5}.{name}" for number in range(12)] + ["2001:db8:0:0:1:0:0:0"]
     check(name in raftkv(cluster, "secure", "renew", "--name", ",".join([name, *names])), "it has another name")
     check(name not in names_of(cluster, node), "a node has the old one still")
-    reload(cluster, raftkv(cluster, "secure", "renew").replace("with: ", "\n    "))
+    reload(cluster, raftkv(cluster, "secure", "renew"))
     found = names_of(cluster, node)
     check({name, *names[:-1]} <= found, f"now it has the new ones, and all names stay: {found}")
 

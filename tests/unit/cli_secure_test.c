@@ -78,7 +78,9 @@ END_TEST
 #define BOTH "peer_tls allow\nclient_tls allow\n"
 #define CLOSED "peer_tls require\nclient_tls require\n"
 #define PLAIN "clients 3\nclients_encrypted 1\nclients_plain_from 10.0.0.7,10.0.0.8\n"
-#define RELOAD "and let the nodes read it:\n    pkill -HUP -x raftkv-server\n"
+#define RELOAD \
+    "and let the nodes read it:\n    kill -HUP $(ss -Hltnp sport = :1 | " \
+    "grep -oP 'raftkv-server\",pid=\\K\\d+')\n"
 
 /* Each changes nodes whose connections may be encrypted, and are. */
 static const struct {
