@@ -24,6 +24,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "server/base/crc32c.h"
 #include "server/base/deadline.h"
 #include "server/client/connection.h"
 #include "server/client/handshakes.h"
@@ -32,6 +33,7 @@ _Static_assert(REQUEST_HOST_SIZE_MAX == OS_HOST_MAX - 1, "a request names any ho
 
 #define LISTEN_BACKLOG 1024
 #define NOTE_INTERVAL_NS 100000000u
+#define NOTE_AGAIN_NS UINT64_C(60000000000)
 #define STALL_GRACE_NS 1000000000u /* how long a slow reader may hold memory that others need */
 #define SMALL_REPLY_BYTES 128u     /* of a request that returns no value */
 #define STREAM_SHARE 16u           /* a stream carries many clients: it has the share of 16 */
@@ -87,6 +89,19 @@ bool client_note(const struct client *client, const char *message, const char *w
 
     snprintf(why, sizeof why, "%s: %s", client_name(client, name), what);
     return clients_note(client->clients, message, why);
+}
+
+void client_note_once(const struct client *client, const char *message, const char *what)
+{
+    struct clients *clients = client->clients;
+    char name[CLIENT_NAME_MAX], host[PASSWORD_HOST_MAX];
+
+    client_cut_host(client_name(client, name), host);
+    const uint32_t hash = crc32c(crc32c(0, host, strlen(host)), what, strlen(what));
+    struct clients_note *note = &clients->notes[hash % CLIENTS_NOTES_MAX];
+    if ((note->hash != hash || note->ends_ns <= clients->now_ns) &&
+        client_note(client, message, what))
+        *note = (struct clients_note){ hash, clients->now_ns + NOTE_AGAIN_NS };
 }
 
 /* The small replies to a stream's unanswered requests take at most a quarter of its output. */

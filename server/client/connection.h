@@ -111,6 +111,13 @@ struct password_source {
 };
 #define PASSWORD_SOURCES_MAX 64
 
+/* What client_note_once() has logged, by a hash of the address and the words. */
+#define CLIENTS_NOTES_MAX 64
+struct clients_note {
+    uint32_t hash;
+    uint64_t ends_ns; /* until then it is not logged again */
+};
+
 /* What was denied, for ACL LOG. */
 #define DENIALS_MAX 128
 struct denials {
@@ -163,6 +170,7 @@ struct clients {
     uint8_t *shared; /* CLIENT_SHARED_SIZE bytes: the common input buffer */
     struct session_memory memory_for_sessions;
     struct refusals refusals;
+    struct clients_note notes[CLIENTS_NOTES_MAX];
     struct users users;    /* as the store has them */
     char why_unknown[256]; /* why the last question about them had no answer */
     struct denials denials;
@@ -199,6 +207,9 @@ const char *client_name(const struct client *client, char name[CLIENT_NAME_MAX])
 void client_cut_host(const char *from, char host[PASSWORD_HOST_MAX]);
 /* Logs "<client_name()>: <what>". */
 bool client_note(const struct client *client, const char *message, const char *what);
+/* The same once a minute for an address, for what a client with wrong settings does on each of its
+ * connections. */
+void client_note_once(const struct client *client, const char *message, const char *what);
 /* Logs at most one line in NOTE_INTERVAL_NS, so that floods do not reach the log. The statistics
  * count all events. Returns false if it did not log. */
 bool clients_note(struct clients *clients, const char *message, const char *why);

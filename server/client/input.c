@@ -226,7 +226,7 @@ static enum step answer_error(struct client *client, const struct text_parsed *p
         client_put_reply(client, &reply);
     }
     if (parsed->is_foreign)
-        client_note(client, "client connection ended", parsed->text);
+        client_note_once(client, "client connection ended", parsed->text);
     client->swallow = parsed->swallow; /* 0 unless TEXT_SWALLOW */
     if (parsed->status != TEXT_FATAL)
         return STEP_DONE;
@@ -301,7 +301,7 @@ static enum step refuse_plain(struct client *client)
                                         .error = REPLY_REFUSED,
                                         .text = "this port needs TLS: raftkv --connect tls://" };
 
-    client_note(client, "client refused", "it does not speak TLS (ClientTls)");
+    client_note_once(client, "client refused", "it does not speak TLS (ClientTls)");
     if (client->session != NULL)
         client_put(client, resp, sizeof resp - 1);
     else
@@ -350,7 +350,7 @@ static enum step swallow_some(struct client *client, const uint8_t *bytes, size_
 {
     *used = text_swallow(&client->swallow, bytes, size);
     if (client->swallow == TEXT_SWALLOW_HTTP)
-        client_note(client, "client connection ended", foreign_http);
+        client_note_once(client, "client connection ended", foreign_http);
     if (client->swallow >= TEXT_SWALLOW_HTTP) {
         client_end(client); /* the request is already answered */
         return STEP_ENDS;

@@ -70,8 +70,9 @@ static ptrdiff_t receive_tls(struct client *client, void *bytes, size_t size)
     look_at_tls(client);
     client->has_hung_up |= tls_is_at_end(client->tls->tls);
     if (count == -EKEYREJECTED || count == -EPROTO)
-        client_note(client, "client connection ended",
-                    tls_reason(client->tls->tls) == NULL ? "TLS" : tls_reason(client->tls->tls));
+        client_note_once(client, "client connection ended",
+                         tls_reason(client->tls->tls) == NULL ? "TLS"
+                                                              : tls_reason(client->tls->tls));
     return count;
 }
 

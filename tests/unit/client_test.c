@@ -2309,6 +2309,27 @@ START_TEST(who_knows_the_password_does_not_wait_for_neighbours)
 }
 END_TEST
 
+START_TEST(a_client_with_wrong_settings_is_logged_once_a_minute)
+{
+    static const struct {
+        uint64_t after_ms;
+        bool is_logged;
+    } visits[] = { { 0, true }, { 1000, false }, { 58000, false }, { 1000, true } };
+    world_init(&world, &usual);
+    world.still_ns = 1000000 * MS;
+    for (size_t i = 0; i < sizeof visits / sizeof visits[0]; i++) {
+        world.still_ns += visits[i].after_ms * MS;
+        world.last_note[0] = '\0';
+        peer_open(&world, &peer);
+        peer_say(&peer, "\x16\x03\x01", 3);
+        await_size(&world, &peer, 1);
+        ck_assert_int_eq(strstr(world.last_note, "CertificateFile") != NULL, visits[i].is_logged);
+        peer_close(&peer);
+    }
+    world_release(&world);
+}
+END_TEST
+
 /* Changes a user by a word of kv/users.h. */
 static void change_user(struct kv *kv, const char *name, const char *word)
 {
@@ -3051,6 +3072,7 @@ int main(void)
     tcase_add_test(tcase, connections_of_an_address_guess_one_after_the_other);
     tcase_add_test(tcase, a_right_password_takes_its_turn_among_guesses);
     tcase_add_test(tcase, who_knows_the_password_does_not_wait_for_neighbours);
+    tcase_add_test(tcase, a_client_with_wrong_settings_is_logged_once_a_minute);
     tcase_add_test(tcase, who_loses_the_right_to_a_channel_while_asking_for_it_does_not_get_it);
     tcase_add_loop_test(tcase, what_a_node_answers_by_itself_is_judged_by_the_newest_users, 0,
                         OWN_REQUESTS);
