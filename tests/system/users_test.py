@@ -4,7 +4,10 @@ before that is answered."""
 
 import json
 import os
+import pathlib
 import random
+import re
+import shlex
 import shutil
 import threading
 import time
@@ -334,6 +337,30 @@ def raftkv_manages_them(build):
         check(answer(cluster, "user", "list", login=login).splitlines()[2].startswith("user zoe on #"), "and the list is a file again")
 
 
+def the_users_of_the_manual_may_what_their_clients_need(build):
+    manual = (pathlib.Path(__file__).resolve().parents[2] / "docs" / "users.md").read_text()
+    with Cluster(build, 3) as cluster:
+        begin(cluster)
+        leader, follower = cluster.leader(), cluster.followers()[0]
+
+        def add(name):
+            words = shlex.split(re.search(rf"raftkv (user add {name} .*)", manual)[1])
+            return log_in_to(follower.client_port, name, answer(cluster, *words).strip())
+
+        with add("worker") as worker:
+            for command in ("PING",), ("SELECT", 0), ("CLIENT", "SETNAME", "w"), ("SET", "job:1", "x"):
+                worker.value(*command)
+        with add("sentinel") as client:
+            for command in ("PING",), ("SENTINEL", "get-master-addr-by-name", "mymaster"), ("SENTINEL", "sentinels", "mymaster"):
+                client.value(*command)
+            check(not may(client, "GET", "job:1"), "it gets no keys")
+            client.value("SUBSCRIBE", "+switch-master", "+replica-reconf-done")  # as go-redis does
+            check(b"+replica-reconf-done" in client.raw(), "both channels are confirmed")
+            with leader.connect() as connection:
+                connection.ask(b"transfer %d\r\n" % follower.id)
+            check(b"+switch-master" in client.raw(), "and it hears of the next leader")
+
+
 RULES = ["on", "+@all", "-@all", "+@read", "-@read", "+@write", "-@write", "+@hash", "-@set", "+@sortedset", "-@fast", "+@slow",
          "-@dangerous", "+@dangerous", "+@admin", "-@admin", "+@keyspace", "-@string", "+@blocking", "+@connection",
          "+@stream", "+@list", "+get", "-get", "+set", "-set", "+config|get", "-config|resetstat", "+config", "-acl|whoami",
@@ -384,4 +411,5 @@ def rights_are_those_of_redis(build):
 if __name__ == "__main__":
     run(each_node_holds_them_to_their_rights, they_are_kept, a_right_ends_everywhere_at_once,
         a_follower_asks_before_it_answers_by_itself, nobody_locks_out_the_operator, an_open_node_says_so,
-        nobody_keeps_what_was_taken_away, raftkv_manages_them, rights_are_those_of_redis)
+        nobody_keeps_what_was_taken_away, raftkv_manages_them, the_users_of_the_manual_may_what_their_clients_need,
+        rights_are_those_of_redis)
