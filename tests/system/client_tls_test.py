@@ -11,7 +11,7 @@ import subprocess
 import threading
 import unittest.mock
 
-from cluster import CALM, HOST, Cluster, Connection, Failure, Settings, check, eventually, patience, run
+from cluster import CALM, HOST, Cluster, Connection, Failure, Settings, Workers, check, eventually, patience, run
 
 SETTINGS = {"CertificateFile": "secure/node.crt", "CertificateKeyFile": "secure/node.key"}
 
@@ -267,6 +267,58 @@ def a_certificate_is_a_login(build):
             eventually("the log says why", lambda: node.grep("it has shown no certificate"))
 
 
+def clients_move_to_another_authority(build):
+    """ClientCAFile has both for a while, and no client that it names is refused meanwhile."""
+    with Cluster(build, 1) as cluster:
+        folder, authorities = cluster.directory, {}
+        for name in "old", "new":
+            raftkv(cluster, "secure", "init", "--to", name)
+            raftkv(cluster, "secure", "user", name, "--to", name)
+            authorities[name] = (folder / name / "ca.crt").read_text()
+        (folder / "clients.crt").write_text(authorities["old"])
+        raftkv(cluster, "secure", "init")
+        cluster.settings.update(SETTINGS, ClientCAFile="clients.crt", ClientCertificates="require")
+        cluster.write_config("server.json")
+        node = cluster.start()
+        contexts, sessions = {name: trust(cluster, name) for name in authorities}, {}
+
+        def gets_in(name):
+            """With its last session, which must not outlive the authority."""
+            try:
+                with Encrypted(node.client_port, contexts[name], sessions.get(name)) as client:
+                    client.status()
+                    sessions[name] = client.socket.session
+                return True
+            except OSError:
+                return False
+
+        def come(name):
+            def work(stop):
+                while not stop.is_set():
+                    check(gets_in(name), f"the client of the {name} authority is never refused")
+            return Workers(work)
+
+        check(gets_in("old") and not gets_in("new"), "at first, only the old one counts")
+        for stays, names in ("old", ("old", "new")), ("new", ("new",)):
+            workers = come(stays)
+            (folder / "clients.crt").write_text("".join(authorities[name] for name in names))
+            reload(node)
+            workers.finish()
+            check(tuple(filter(gets_in, authorities)) == names, f"now those of {names} get in")
+
+
+def a_client_refuses_another_name(build):
+    with Cluster(build, 1) as cluster:
+        port = start(cluster)[0].client_port
+        try:
+            with socket.create_connection((HOST, port), patience(5)) as plain:
+                trust(cluster).wrap_socket(plain, server_hostname="db.example.org").close()
+            raise Failure("the certificate is not for every name")
+        except ssl.SSLCertVerificationError as error:
+            check("db.example.org" in error.verify_message, f"it is the name that it refuses: {error}")
+        eventually("the node says so too", lambda: cluster.nodes[0].grep("it does not accept our certificate"))
+
+
 def who_leaves_while_it_waits_gets_no_element(build):
     """Some clients, such as those of Python's asyncio, first say so within TLS, and wait for the answer."""
     with Cluster(build, 1) as cluster:
@@ -357,5 +409,5 @@ def idle_clients_leave_memory_to_others(build):
 if __name__ == "__main__":
     run(all_bytes_arrive, nothing_is_lost_at_the_end, certificates_change_while_clients_come,
         an_expired_certificate_stops_no_cluster, a_certificate_is_a_login, an_old_session_needs_a_valid_certificate,
-        who_leaves_while_it_waits_gets_no_element, all_clients_come_at_once, idle_clients_leave_memory_to_others,
-        seconds=120)
+        clients_move_to_another_authority, a_client_refuses_another_name, who_leaves_while_it_waits_gets_no_element,
+        all_clients_come_at_once, idle_clients_leave_memory_to_others, seconds=120)
