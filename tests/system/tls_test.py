@@ -1,17 +1,23 @@
 #!/usr/bin/env python3
 """Links between nodes, encrypted with the cluster's key: from plain to closed and back while clients write, keys that
-change meanwhile, and a node with a wrong key."""
+change meanwhile, and a node with a wrong key.
 
+RAFTKV_MIXED_SECONDS=3600 keeps the released version beside this one for so long, before the cluster is closed."""
+
+import itertools
 import json
+import os
 import signal
 
 from admin_test import AdminCluster
 from cluster import CALM, Cluster, Workers, check, eventually, run
-from history import History
+from recorder import Recorder, seed_of_run
 from released import build_released
 from tool import call
 
 OLD, NEW = "0123456789abcdef" * 4, "fedcba9876543210" * 4
+MIXED_SECONDS = float(os.environ.get("RAFTKV_MIXED_SECONDS", "0"))
+STEP_SECONDS = 10  # between two changes of the leader meanwhile
 
 
 def write_keys(cluster, *keys, name="cluster.key"):
@@ -21,7 +27,7 @@ def write_keys(cluster, *keys, name="cluster.key"):
 
 
 def set_tls(cluster, **settings):
-    for name in "ClusterKeyFile", "PeerTls":
+    for name in "ClusterKeyFile", "PeerTls", "CertificateFile", "CertificateKeyFile", "ClientTls":
         cluster.settings.pop(name, None)
     cluster.settings.update(settings)
     cluster.write_config("server.json")
@@ -35,14 +41,34 @@ def reload(cluster):
                    len(node.grep("configuration read again")) > count)
 
 
-def restart(cluster, build=None):
-    """One by one, the leader last."""
+def restart(cluster, nodes=None):
+    """One by one, the leader last, with this version."""
     leader = cluster.leader()
-    for node in sorted(cluster.nodes, key=lambda node: node is leader):
+    for node in sorted(nodes or cluster.nodes, key=lambda node: node is leader):
         node.stop()
-        node.build = build
+        node.build = None
         node.start()
         eventually("it is back", lambda node=node: (node.status() or {}).get("ready") == "yes")
+
+
+def run_mixed(cluster, recorder, workers):
+    """With one node of this version, and then with two. Each node leads in turn."""
+    for upgraded in cluster.nodes[:2]:
+        restart(cluster, [upgraded])
+        for _, node in zip(range(round(MIXED_SECONDS / 2 / STEP_SECONDS)), itertools.cycle(cluster.nodes)):
+            with cluster.leader().connect(20) as connection:
+                connection.ask(b"transfer %d\r\n" % node.id)
+            recorder.next_keys()
+            before = recorder.acknowledged
+            workers.stop.wait(STEP_SECONDS)
+            workers.check()
+            check(recorder.acknowledged > before, "clients are served")
+    restart(cluster, cluster.nodes[2:])
+
+
+def takes_plain_clients(node):
+    with node.connect() as connection:
+        return b"needs TLS" not in connection.ask(b"version\r\n").line
 
 
 def plain_links(cluster):
@@ -55,13 +81,14 @@ def plain_links(cluster):
 
 
 def a_running_cluster_is_closed_and_opened_again(build):
-    history = History()
+    recorder = Recorder(seed_of_run(), think_seconds=0.02 if MIXED_SECONDS else 0.004)
     with Cluster(build, 3, CALM) as cluster:
         for node in cluster.nodes:
             node.build = build_released()  # None: this version
+        check(cluster.nodes[0].build or not MIXED_SECONDS, "the history of the repository has the released version")
         cluster.start()
-        workers = Workers(history.writer(cluster, "anna"), history.reader(cluster, ["anna"]))
-        restart(cluster)
+        workers = Workers(*recorder.functions(cluster))
+        run_mixed(cluster, recorder, workers)
         eventually("all links are plain", lambda: plain_links(cluster) == 6)
         write_keys(cluster, OLD)
         terms = {node.status()["term"] for node in cluster.nodes}
@@ -76,14 +103,20 @@ def a_running_cluster_is_closed_and_opened_again(build):
         check({node.status()["term"] for node in cluster.nodes} == terms, "none of this costs an election")
         restart(cluster)  # with the new key alone
         eventually("no link is plain", lambda: plain_links(cluster) == 0)
-        set_tls(cluster, ClusterKeyFile="cluster.key", PeerTls="allow")
-        reload(cluster)
+        check(call(cluster, "--config", str(cluster.config), "secure", "init").returncode == 0, "a certificate is made")
+        for word in "require", "allow":
+            recorder.next_keys()
+            set_tls(cluster, ClusterKeyFile="cluster.key", PeerTls=word, ClientTls=word,
+                    CertificateFile="secure/node.crt", CertificateKeyFile="secure/node.key")
+            reload(cluster)
+            check({takes_plain_clients(node) for node in cluster.nodes} == {word == "allow"}, f"ClientTls is {word}")
         set_tls(cluster)
         restart(cluster)
         eventually("all links are plain", lambda: plain_links(cluster) == 6)
         workers.finish()
-        print(f"  {history.verify(cluster.client())}")
+        recorder.read_all(cluster)
         cluster.agree()
+        print(f"  {recorder.verify(cluster)}")
 
 
 def names(cluster, *wanted):
@@ -123,4 +156,4 @@ def a_node_without_the_key_is_kept_out(build):
 
 
 if __name__ == "__main__":
-    run(a_running_cluster_is_closed_and_opened_again, a_node_without_the_key_is_kept_out, seconds=120)
+    run(a_running_cluster_is_closed_and_opened_again, a_node_without_the_key_is_kept_out, seconds=120 + 1.5 * MIXED_SECONDS)
