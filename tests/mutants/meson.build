@@ -1,9 +1,9 @@
 # Copies of some sources with bugs planted. Linked into the simulator before the libraries, they take
-# the place of the objects that they are copies of; and those of raft/, of server/storage/, of kv/ and of the log clock
-# into unit programs of these parts. No other program ever gets them.
+# the place of the objects that they are copies of; and those of raft/, of server/storage/, of kv/, of the log clock,
+# of server/tls/ and of server/client/ into unit programs of these parts. No other program ever gets them.
 mutant_sources = []
 mutant_args = []
-mutant_unit_libs = {'raft': [], 'storage': [], 'kv': [], 'clock': []}
+mutant_unit_libs = {'raft': [], 'storage': [], 'kv': [], 'clock': [], 'tls': [], 'client': []}
 if get_option('mutants')
   if get_option('buildtype') == 'release'
     error('a release has no planted bugs: leave mutants=false')
@@ -18,7 +18,7 @@ if get_option('mutants')
     command: [plant, '--to', '@OUTDIR@'], depend_files: 'mutants.txt', build_always_stale: true)
   mutant_args = ['-include', meson.current_source_dir() / 'active.h']
   foreach part, folder : {'raft': 'raft_', 'storage': 'server_storage_', 'kv': 'kv_',
-      'clock': 'server_node_clock'}
+      'clock': 'server_node_clock', 'tls': 'server_tls_', 'client': 'server_client_'}
     sources = ['by_environment.c', '../sim/mutant_some.c', mutant_sources[names.length()]]
     number = 0
     foreach name : names

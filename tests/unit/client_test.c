@@ -2926,6 +2926,56 @@ START_TEST(who_is_closed_for_memory_gives_back_that_of_tls)
 }
 END_TEST
 
+/* Turns until the end of the connection. Returns how many bytes have come. */
+static size_t receive_encrypted(struct tls *tls)
+{
+    static uint8_t bytes[65536];
+    const uint64_t until = os_now_ns(world.os) + DEADLINE_NS / 4;
+    size_t done = 0;
+    ptrdiff_t count = -EAGAIN;
+
+    while ((count > 0 || count == -EAGAIN) && os_now_ns(world.os) < until) {
+        turn(&world);
+        count = tls_recv(tls, bytes, sizeof bytes);
+        done += count > 0 ? (size_t)count : 0;
+    }
+    return done;
+}
+
+/* The reply is encrypted as a whole, and the sockets take only a part of it. The client asks for
+ * nothing more, and closes its side. */
+START_TEST(what_is_encrypted_and_not_sent_yet_is_not_lost)
+{
+    char request[] = "get k\r\n";
+    const int room = 4096;
+    struct buffer nothing = { 0 };
+    struct tls_context *context = encrypted_init(usual);
+    peer_open(&world, &peer);
+    struct tls *tls = tls_new(context, peer.fd, TLS_DIALS, &nothing, NULL, 0);
+    for (char byte; !tls_is_open(tls); turn(&world))
+        ck_assert_int_eq(tls_recv(tls, &byte, 1), -EAGAIN);
+    const struct client *client = CLIENT_OF(world.clients->all.next, in_all);
+    ck_assert_int_eq(setsockopt(client->source.fd, SOL_SOCKET, SO_SNDBUF, &room, sizeof room), 0);
+    world.value_size = 30000;
+    size_t asked = 0;
+    for (; !transport_has_unsent(client); asked++) {
+        ck_assert_int_gt(tls_sendv(tls, &(struct iovec){ request, strlen(request) }, 1), 0);
+        while (world.requests == asked)
+            turn(&world);
+    }
+    ck_assert_uint_eq(client->output.size, 0);
+    ck_assert_int_eq(shutdown(peer.fd, SHUT_WR), 0);
+    for (int i = 0; i < 3; i++) /* the node reads the end before the client makes room */
+        turn(&world);
+    ck_assert_uint_eq(receive_encrypted(tls),
+                      asked * (strlen("VALUE 30000\r\n\r\n") + world.value_size));
+    tls_free(tls);
+    peer_close(&peer);
+    world_release(&world);
+    tls_context_free(context);
+}
+END_TEST
+
 /* Words would look like a port without TLS. */
 START_TEST(a_client_with_tls_is_refused_by_an_alert)
 {
@@ -3095,6 +3145,7 @@ int main(void)
     tcase_add_test(tcase, churn_leaves_nothing_behind);
     tcase_add_test(tcase, idle_connections_hold_no_buffer);
     tcase_add_test(tcase, who_is_closed_for_memory_gives_back_that_of_tls);
+    tcase_add_test(tcase, what_is_encrypted_and_not_sent_yet_is_not_lost);
     tcase_add_test(tcase, a_client_with_tls_is_refused_by_an_alert);
     tcase_add_test(tcase, no_two_requests_have_one_number);
     tcase_add_test(tcase, who_sends_without_end_leaves_turns_to_others);

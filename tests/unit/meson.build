@@ -159,6 +159,8 @@ foreach name, libs : unit_tests
     planted = mutant_unit_libs['kv']
   elif name == 'node_clock'
     planted = mutant_unit_libs['clock']
+  elif name in ['tls', 'client']
+    planted = mutant_unit_libs[name]
   endif
   program = executable(name + '_test', name + '_test.c',
     include_directories: root_inc, link_with: libs,

@@ -498,6 +498,22 @@ static void pair_meet(struct pair *pair)
     run(pair);
 }
 
+/* After a short write, callers wait until the socket has room again. */
+START_TEST(a_socket_that_has_room_takes_many_records)
+{
+    static uint8_t bytes[TLS_UNSENT_MAX + 30000];
+    const int room = 2 * sizeof bytes;
+    struct pair pair;
+
+    pair_meet(&pair);
+    ck_assert_int_eq(setsockopt(pair.ends[0].fd, SOL_SOCKET, SO_SNDBUF, &room, sizeof room), 0);
+    ck_assert_int_eq(tls_sendv(pair.ends[0].tls, &(struct iovec){ bytes, sizeof bytes }, 1),
+                     sizeof bytes);
+    ck_assert(!tls_is_blocked(pair.ends[0].tls));
+    pair_close(&pair);
+}
+END_TEST
+
 START_TEST(the_end_is_told)
 {
     struct pair pair;
@@ -657,6 +673,7 @@ int main(void)
     tcase_set_timeout(tcase, 60);
     tcase_add_loop_test(tcase, who_comes_with_the_right_certificate_gets_in, 0,
                         sizeof visits / sizeof visits[0]);
+    tcase_add_test(tcase, a_socket_that_has_room_takes_many_records);
     tcase_add_test(tcase, the_end_is_told);
     tcase_add_test(tcase, the_end_can_be_told_twice);
     tcase_add_test(tcase, no_bad_certificate_replaces_a_good_one);
