@@ -3,8 +3,9 @@
 
     elements.py --build build [--dir DIR] [--rounds N] [--members N] [--only speed|memory|sets|turns]
 
-  speed   commands on one key each, and SET of many, at 50 connections with 16 requests under way, on three nodes and
-          on a Redis that flushes each write, in turns: the median of the ratios, and the processor time of a request
+  speed   commands on one key each, and SET of many, at 50 connections with 16 requests under way, on three nodes, on a
+          Redis that flushes each write, and on one with two replicas (x 3), in turns: the medians of the ratios, and the
+          processor time of a request
   memory  bytes for each of a million elements of 16 bytes, and for a key with five small fields, as one node and Redis
           count them
   sets    processor time of commands that combine two sets of 150,000 members each, by one node and by Redis, in turns
@@ -25,9 +26,9 @@ import time
 sys.path.insert(0, str(pathlib.Path(__file__).resolve().parent.parent / "system"))
 from cluster import Cluster, check, cpu_seconds, eventually  # noqa: E402
 from loads import KEYS, VALUE_SIZE, raftkv_bench, redis_benchmark  # noqa: E402
-from machine import ended_cpu_seconds, measure_build, run  # noqa: E402
+from machine import measure_build, run  # noqa: E402
 from resp import Resp  # noqa: E402
-from stores import Raftkv, Redis, stop_stores  # noqa: E402
+from stores import SPEED_HEAD, Redis, beside_redis, compare  # noqa: E402
 from turns import LIMIT_US, MeteredCluster, percentile  # noqa: E402
 
 COMBINATIONS = ("zunionstore", "zinterstore", "zdiffstore", "sunionstore", "sinterstore", "sdiffstore", "zrangestore")
@@ -48,34 +49,15 @@ LIMITS = {"StoreBytes": 8 << 30, "SnapshotLogBytes": 1 << 40, "LogTailBytes": 1 
 SETTLED_SECONDS_MAX = 600
 
 
-def speed_of(store, command):
-    """Requests a second, and the microseconds of processor time that each takes: of the node that does most, of all
-    nodes, and of the load."""
-    def used():
-        return [*map(cpu_seconds, store.pids()), ended_cpu_seconds()]
-
-    before = used()
-    rate = redis_benchmark(store.port, command, 50, 16, VALUE_SIZE, KEYS, REQUESTS)["rate"]
-    *nodes, load = (1e6 * (late - early) / REQUESTS for early, late in zip(before, used()))
-    return rate, max(nodes), sum(nodes), load
-
-
 def measure_speed(build, directory, rounds):
-    stores = [Raftkv(build, directory)]
-    try:
-        stores.append(Redis(build, directory))
+    with beside_redis(build, directory) as stores:
         for store in stores:
             store.warm_up()
-        print(f"{'a second':10}{'raftkv':>10}{'Redis':>10}{'ratio':>8}   us: leader, all nodes, load; Redis, load",
-              flush=True)
+        print(SPEED_HEAD, flush=True)
         for command in COMMANDS:
-            runs = [[speed_of(store, command) for store in stores] for _ in range(rounds)]
-            ours, theirs = ([statistics.median(found) for found in zip(*of_store)] for of_store in zip(*runs))
-            ratio = statistics.median(our[0] / their[0] for our, their in runs)
-            print(f"{command:10}{ours[0]:>10,.0f}{theirs[0]:>10,.0f}{ratio:>8.2f}"
-                  f"{ours[1]:>10.2f}{ours[2]:>7.2f}{ours[3]:>7.2f}{theirs[2]:>9.2f}{theirs[3]:>7.2f}", flush=True)
-    finally:
-        stop_stores(stores)
+            row, _ = compare(stores, lambda port: redis_benchmark(port, command, 50, 16, VALUE_SIZE, KEYS, REQUESTS)["rate"],
+                             REQUESTS, rounds)
+            print(f"{command:18}{row}", flush=True)
 
 
 @contextlib.contextmanager

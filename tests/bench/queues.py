@@ -4,7 +4,7 @@
     queues.py --build build [--dir DIR] [--rounds N] [--only rate|latency|idle] [--check]
 
   rate      jobs a second from 50 producers to 50 workers, by LPUSH and BRPOP, and by XADD and XREADGROUP, beside a Redis that
-            flushes each write: in turns, the median of the ratios; and the time that each process has a processor for a job
+            flushes each write, and one with two replicas (x 3): in turns, the medians of the ratios; and the processor time of a job
   latency   how long a job takes from LPUSH to the worker that waits for it, and a write to its answer: at the leader, at a
             follower
   idle      what 10,000 clients that wait take in memory, and add to the log and to the turns of the nodes
@@ -13,16 +13,15 @@ With --check the exit code is 1 if one of the promises is not kept that stand be
 
 import pathlib
 import select
-import statistics
 import subprocess
 import sys
 import time
 
 sys.path.insert(0, str(pathlib.Path(__file__).resolve().parent.parent / "system"))
-from cluster import HOST, Cluster, check, cpu_seconds, percentile, rss_bytes  # noqa: E402
-from machine import ended_cpu_seconds, measure_build, run  # noqa: E402
+from cluster import HOST, Cluster, check, percentile, rss_bytes  # noqa: E402
+from machine import measure_build, run  # noqa: E402
 from resp import Resp, encode  # noqa: E402
-from stores import Raftkv, Redis, stop_stores  # noqa: E402
+from stores import SPEED_HEAD, beside_redis, compare  # noqa: E402
 
 WORKERS = 50
 JOBS = 20_000  # of one run
@@ -67,30 +66,12 @@ def jobs_a_second(port, bring, take):
     return JOBS / seconds
 
 
-def cpu_of(stores):
-    """Of the leader, its followers together, Redis, and the clients of both."""
-    raftkv, redis = stores
-    leader = raftkv.cluster.leader().pid
-    nodes = {pid: cpu_seconds(pid) for pid in raftkv.pids()}
-    return [nodes.pop(leader), sum(nodes.values()), sum(map(cpu_seconds, redis.pids())), ended_cpu_seconds() / 2]
-
-
 def measure_rate(build, directory, rounds, promises):
-    stores = [Raftkv(build, directory)]
-    try:
-        stores.append(Redis(build, directory))
-        print(f"{'jobs a second':18}{'raftkv':>10}{'Redis':>10}{'ratio':>8}", flush=True)
+    with beside_redis(build, directory) as stores:
+        print(SPEED_HEAD, flush=True)
         for name, (bring, take) in WAYS.items():
-            before = cpu_of(stores)
-            rates = [[jobs_a_second(store.port, bring, take) for store in stores] for _ in range(rounds)]
-            ours, theirs = map(statistics.median, zip(*rates))
-            ratio = statistics.median(our / their for our, their in rates)
-            promises.show(f"{name:18}{ours:>10,.0f}{theirs:>10,.0f}{ratio:>8.2f}", "at least as many as Redis", ratio >= 1)
-            used = [1e6 * (late - early) / rounds / JOBS for late, early in zip(cpu_of(stores), before)]
-            print("  us of a processor for a job: leader {:.0f}, both followers {:.0f}, Redis {:.0f}, clients {:.0f}".format(*used),
-                  flush=True)
-    finally:
-        stop_stores(stores)
+            row, ratio = compare(stores, lambda port: jobs_a_second(port, bring, take), JOBS, rounds)
+            promises.show(f"{name:18}{row}", "at least as many as Redis", ratio >= 1)
 
 
 # -- latency -----------------------------------------------------------------------------------

@@ -12,12 +12,14 @@ A young store is another one: raftkv fills new files of its log with zeros, whic
 store touches its memory for the first time. So all are loaded with WARM_WRITES before anything is measured, and raftkv
 must have used files of its log again by then."""
 
+import contextlib
 import json
 import math
 import os
 import pathlib
 import shutil
 import socket
+import statistics
 import subprocess
 
 from cluster import HOST, Cluster, check, cpu_seconds, eventually, free_ports, launch, rss_bytes
@@ -178,9 +180,9 @@ class Redis(Store):
     def __init__(self, build, directory, name="Redis", program="redis-server", settings=()):
         super().__init__(build)
         self.name = name
-        self.directory = pathlib.Path(directory) / f"{program}-{os.getpid()}"
-        self.directory.mkdir()
         self.port = free_ports(1)[0]
+        self.directory = pathlib.Path(directory) / f"{program}-{os.getpid()}-{self.port}"
+        self.directory.mkdir()
         self.process = launch([program, "--port", str(self.port), "--bind", HOST, "--dir", str(self.directory),
                                "--save", "", "--appendonly", "yes", "--appendfsync", "always", *map(str, settings)],
                               self.directory / "log")
@@ -204,6 +206,67 @@ class Redis(Store):
         self.process.kill()
         self.process.wait()
         shutil.rmtree(self.directory)
+
+
+class ReplicatedRedis(Redis):
+    """With two replicas that flush each write too. It answers without waiting for them, so it promises less than
+    raftkv: it shows what three copies cost on a machine that they share."""
+
+    def __init__(self, build, directory):
+        super().__init__(build, directory, "Redis x 3", settings=["--repl-diskless-sync-delay", 0])
+        self.replicas = []
+        try:
+            for _ in range(2):
+                self.replicas.append(Redis(build, directory, settings=["--replicaof", HOST, self.port]))
+            eventually("the replicas have begun", self.is_calm)
+        except BaseException:
+            self.stop()
+            raise
+
+    def is_calm(self):
+        return super().is_calm() and all(replica.answers(b"INFO replication", b"master_link_status:up") and
+                                         replica.is_calm() for replica in self.replicas)
+
+    def pids(self):
+        return [store.process.pid for store in (self, *self.replicas)]
+
+    def stop(self):
+        stop_stores(self.replicas)
+        super().stop()
+
+
+@contextlib.contextmanager
+def beside_redis(build, directory):
+    """Three nodes of raftkv, one Redis, and three."""
+    stores = []
+    try:
+        for kind in Raftkv, Redis, ReplicatedRedis:
+            stores.append(kind(build, directory))
+        yield stores
+    finally:
+        stop_stores(stores)
+
+
+SPEED_HEAD = f"{'':18}{'a second':>10}{'times Redis':>13}{'x 3':>6}   us: leader, all nodes, load; Redis, load; x 3"
+
+
+def compare(stores, load, count, rounds):
+    """Runs `load` at the port of each of beside_redis(), in turns: it makes `count` requests, and returns how many a
+    second. Returns a row under SPEED_HEAD, and raftkv's ratio to one Redis."""
+    def measure(store):
+        def used():
+            return [*map(cpu_seconds, store.pids()), ended_cpu_seconds()]
+
+        before = used()
+        rate = load(store.port)
+        *nodes, clients = (1e6 * (late - early) / count for early, late in zip(before, used()))
+        return rate, max(nodes), sum(nodes), clients
+
+    runs = list(zip(*([measure(store) for store in stores] for _ in range(rounds))))
+    ours, one, three = ([statistics.median(found) for found in zip(*of_store)] for of_store in runs)
+    ratios = [statistics.median(our[0] / their[0] for our, their in zip(runs[0], theirs)) for theirs in runs[1:]]
+    return (f"{ours[0]:>10,.0f}{ratios[0]:>13.2f}{ratios[1]:>6.2f}{ours[1]:>13.1f}{ours[2]:>11.1f}{ours[3]:>6.1f}"
+            f"{one[2]:>7.1f}{one[3]:>6.1f}{three[2]:>6.1f}"), ratios[0]
 
 
 class Etcd(Store):
