@@ -106,7 +106,7 @@ static uint32_t pack_names(const struct kv_argument *packed, uint8_t names[NAMES
     struct element field;
 
     for (; next_field(&fields, &field); count++) {
-        if (field.name.size >= NAMES_MAX - size) /* it has a byte of size too */
+        if (field.name.size > NAMES_MAX || size + string_packed_size(field.name.size) > NAMES_MAX)
             return 0;
         size += string_pack(&field.name, names + size);
         values += field.value.size;
