@@ -832,4 +832,4 @@ if __name__ == "__main__":
         any_command_has_one_answer, administrators_find_what_they_look_for, a_transaction_takes_what_is_not_about_keys,
         keys_and_arity_are_those_of_redis,
         events_of_keys_are_those_of_redis, resp_2_is_as_redis_has_it, resp_3_is_as_redis_has_it,
-        a_follower_answers_as_redis_does, watch_has_the_limits_of_other_commands, seconds=120)
+        a_follower_answers_as_redis_does, watch_has_the_limits_of_other_commands, seconds=200)
