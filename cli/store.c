@@ -124,10 +124,10 @@ static bool take_answers(struct store *store, uint64_t deadline_ns, int count,
     return true;
 }
 
-/* The time-out limits silence only: a large value may take longer, in either direction. */
 /* So much leaves whether the node lives or not. */
 #define SENT_AT_ONCE_BYTES 16384u
 
+/* The time-out limits silence only: a large value may take longer, in either direction. */
 bool store_answers(struct store *store, int count, struct store_answer *answers)
 {
     const struct connection *connection = &store->connection;

@@ -233,8 +233,7 @@ const struct trouble troubles[] = {
     { "is_open yes", "open", "Clients of other machines need no password on {open_nodes}",
       "If not all of them may read and write everything, set PasswordFile in server.json, and "
       "restart the nodes one by one; or make users for the clients and for yourself, and when all "
-      "log in as "
-      "theirs: raftkv user set default off",
+      "log in as theirs: raftkv user set default off",
       NULL },
     { "certificate ending", "expiring", "The certificate of {certified} ends on {ends}",
       "Make another one, where ca.key is", "raftkv secure renew" },
