@@ -1,4 +1,7 @@
 #include <check.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
 
 #include "tests/unit/resp_transcript.h"
 
@@ -111,6 +114,40 @@ static const struct {
       "-ERR no such key\r\n" },
 };
 
+static void check_score(double score)
+{
+    struct kv_answer answer = { .type = KV_ANSWER_SCORE };
+    char text[RESP_SCORE_MAX + 1], expected[RESP_SCORE_MAX];
+
+    if (score > -1e17 && score < 1e17 && (double)(int64_t)score == score)
+        return;
+    memcpy(&answer.number, &score, sizeof score);
+    text[resp_print_score(&answer, text)] = '\0';
+    for (int digits = 15; digits <= 17; digits++) {
+        (void)snprintf(expected, sizeof expected, "%.*g", digits, score);
+        if (strtod(expected, NULL) == score)
+            break;
+    }
+    if (strcmp(text, expected) != 0)
+        ck_abort_msg("%a is %s, not %s", score, expected, text);
+}
+
+/* Any bits, few bits, and what people write, from 2^-12 to 2^60. */
+START_TEST(scores_are_as_short_as_the_c_library_makes_them)
+{
+    uint64_t random = 1;
+
+    for (int i = 0; i < 30000; i++) {
+        random = random * UINT64_C(6364136223846793005) + UINT64_C(1442695040888963407);
+        const double scale = (double)(UINT64_C(1) << i % 64), few = (double)(random >> 54);
+        check_score((double)(random >> 4) / scale / 512);
+        check_score(-few / scale);
+        check_score(few / 1000 + (double)(i % 3) * 1766693999);
+        check_score(((double)(UINT64_C(1) << 53) - 1 - (double)(i % 5)) / scale);
+    }
+}
+END_TEST
+
 START_TEST(answers_have_both_forms)
 {
     struct resp_printed printed;
@@ -176,6 +213,7 @@ int main(void)
     Suite *suite = suite_create("resp");
     TCase *tcase = tcase_create("resp");
     tcase_add_test(tcase, it_is_known_how_much_is_missing);
+    tcase_add_test(tcase, scores_are_as_short_as_the_c_library_makes_them);
     tcase_add_loop_test(tcase, requests_are_cut_into_arguments, 0,
                         sizeof requests / sizeof requests[0]);
     tcase_add_test(tcase, work_does_not_grow_faster_than_the_stream);

@@ -130,14 +130,45 @@ static const char *const errors[] = {
         "may want to use the MKSTREAM option to create an empty stream automatically.",
 };
 
+/* A double has 53 bits. With this many of them after the point, ten times twice the fraction fits 64. */
+#define FRACTION_BITS_MAX 58
+
+/* The fewest digits that are nearer to `bits` / 2^`point`, which is not whole, than to its neighbours
+ * (Steele and White, "How to print floating-point numbers accurately", 1990). The C library would be
+ * asked up to five times, for 7 µs in all: most of what a range with scores costs. */
+static uint32_t print_fraction(uint8_t *text, uint64_t bits, uint32_t point)
+{
+    const uint64_t one = UINT64_C(2) << point; /* counted in halves of the last bit */
+    uint64_t rest = 2 * bits % one, margin = 1, digit;
+    uint32_t size = print_number(text, (int64_t)(bits >> point));
+
+    text[size++] = '.';
+    do {
+        digit = 10 * rest >> (point + 1);
+        rest = 10 * rest & (one - 1);
+        margin *= 10;
+        text[size++] = (uint8_t)('0' + digit);
+    } while (rest >= margin && one - rest >= margin);
+    if (2 * rest > one || (2 * rest == one && digit % 2 == 1))
+        text[size - 1]++; /* never a 9: the digit before would have been the last */
+    return size;
+}
+
 int resp_print_score(const struct kv_answer *answer, char text[RESP_SCORE_MAX])
 {
+    const uint64_t hidden = UINT64_C(1) << 52, bits = (uint64_t)answer->number;
+    const uint32_t point = 1075 - (uint32_t)(bits >> 52 & 0x7ff);
     double score;
     int size = 0;
 
     memcpy(&score, &answer->number, sizeof score);
     if (score > -1e17 && score < 1e17 && (double)(int64_t)score == score)
         return (int)print_number((uint8_t *)text, (int64_t)score);
+    if (point >= 1 && point <= FRACTION_BITS_MAX) {
+        text[0] = '-';
+        size = score < 0;
+        return size + (int)print_fraction((uint8_t *)text + size, hidden | bits % hidden, point);
+    }
     for (int digits = 15; digits <= 17; digits++) {
         size = snprintf(text, RESP_SCORE_MAX, "%.*g", digits, score);
         if (strtod(text, NULL) == score)
