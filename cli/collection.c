@@ -278,6 +278,15 @@ static enum outcome read_by(struct reader *reader, enum way way)
     return way == AT_ONCE ? read_at_once(reader) : read_by_one_page(reader);
 }
 
+static bool is_too_long_for_one_turn(const struct collection *collection)
+{
+    size_t count = 0;
+
+    for (size_t at = 0; at < collection->words.size; count++)
+        (void)words_next(buffer_front(&collection->words), &at);
+    return count * (collection->type == WALK_STREAM ? 8 : 1) > COLLECTION_AT_ONCE_MAX;
+}
+
 bool collection_try(struct collection *collection, struct store *store,
                     const struct store_word *key, struct store_answer *error)
 {
@@ -294,7 +303,11 @@ bool collection_try(struct collection *collection, struct store *store,
         buffer_take(words, words->size);
     collection->is_mixed = outcome == IN_VAIN && collection->attempt == ATTEMPT_LAST;
     collection->is_read = outcome == GOOD || collection->is_mixed;
-    collection->attempt += !collection->is_read;
+    if (collection->is_read)
+        return true;
+    collection->attempt++;
+    if (attempts[collection->attempt] == AT_ONCE && is_too_long_for_one_turn(collection))
+        collection->attempt++;
     return true;
 }
 

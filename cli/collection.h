@@ -2,8 +2,8 @@
  *
  * One answer is of one moment, so a collection of one page is read by that. A longer one is read page
  * by page under WATCH, since no page keeps a node busy. If it has changed meanwhile, as a queue always
- * has, it is asked for in one request. If the node refuses that as too much, all is tried again, and
- * in the end the pages are taken as they are.
+ * has, it is asked for in one request. If that would keep the node too long, or the node refuses it,
+ * all is tried again, and in the end the pages are taken as they are.
  *
  *     struct collection collection = { .page = COLLECTION_PAGE };
  *     while (!collection.is_read && store_open(store) == 0)
@@ -17,6 +17,9 @@
 #include "cli/walk.h"
 
 #define COLLECTION_PAGE 1024
+/* The most words that are asked for at once: a node takes up to 30 ms for them, a fifth of the time
+ * after which the others replace it. Each command of a stream counts as eight. */
+#define COLLECTION_AT_ONCE_MAX 200000u
 
 struct collection {
     uint32_t page;       /* how many elements are requested at a time */

@@ -509,6 +509,21 @@ def what_changes_is_exported_as_of_one_moment(build):
         check(answer(cluster, "export").count("rpush queue ") == 1101, "a user may do without transactions")
 
 
+def no_request_of_an_export_keeps_a_node_for_long(build):
+    with Cluster(build, 1) as cluster, Resp(cluster.start().client_port) as client:
+        eventually("lists can be stored", lambda: call(cluster, "rpush", "queue", "0").returncode == 0)
+        client.ask_all([["RPUSH", "queue", *["x"] * 10_000]] * 20)
+        asked = []
+
+        def work(other, said):
+            asked.append(said)
+            if b"MULTI" in said:
+                other.ask("LMOVE", "queue", "queue", "LEFT", "RIGHT")
+        done, _ = export_beside(cluster, work)
+        check(done.returncode == 1 and not any(b"\r\n-1\r\n" in said for said in asked),
+              f"a long queue is named, and never read at once: {done}")
+
+
 def an_import_makes_the_same_store(build):
     """Also when the leader dies in the middle of it."""
     chance = random.Random(seed_of_run())
@@ -545,5 +560,6 @@ def an_import_makes_the_same_store(build):
 
 run(any_bytes_go_in_and_out, keys_go_through_other_programs, exit_codes_tell_what_happened, lines_are_commands, what_is_cut_off_stays_out, an_export_is_whole_or_not_there,
     a_strange_node_does_no_harm, what_is_wrong_stands_over_the_progress, collections_are_carried_too, streams_are_carried_whole,
-    a_collection_expires_whole, what_changes_is_exported_as_of_one_moment,
+    a_collection_expires_whole, no_request_of_an_export_keeps_a_node_for_long,
+        what_changes_is_exported_as_of_one_moment,
     an_import_makes_the_same_store, seconds=120)
