@@ -8,6 +8,7 @@
 
 #define REST_FACTOR 6
 #define REST_FACTOR_OF_WRITES 9
+#define REST_NS_MAX 1000000000u /* a batch that took that long has mostly waited */
 #define RETRY_NS 100000000
 
 static void wait_ns(uint64_t ns)
@@ -26,7 +27,8 @@ void pace_rest(struct pace *pace, uint64_t took_ns)
     for (uint32_t i = 0; i < PACE_RECENT && i < pace->count; i++)
         if (pace->recent_ns[i] < least_ns)
             least_ns = pace->recent_ns[i];
-    wait_ns((pace->writes ? REST_FACTOR_OF_WRITES : REST_FACTOR) * least_ns);
+    const uint64_t rest_ns = (pace->writes ? REST_FACTOR_OF_WRITES : REST_FACTOR) * least_ns;
+    wait_ns(rest_ns < REST_NS_MAX ? rest_ns : REST_NS_MAX);
 }
 
 void pace_retry(void)
