@@ -79,16 +79,21 @@ void session_put_reply(struct client *client, const struct reply *reply)
 /* The store's own limits. Its answer does not say to which command it belongs. */
 static void note_limit(const struct client *client, enum kv_error error)
 {
-    static const char lists[] = "a command that lists", strings[] = "a command on strings";
+    static const struct {
+        enum kv_error error;
+        const char *command, *why;
+    } limits[] = {
+        { KV_TOO_MANY, "a command that lists", "too many keys or elements for one answer" },
+        { KV_TOO_LONG, "a command on strings", "a value is too long for ValueBytes, or for LCS" },
+        { KV_TOO_MUCH, "a command that searches", "too many elements to look at" },
+    };
 
-    if (error == KV_TOO_MANY)
-        session_note_limit(client,
-                           &(struct kv_argument){ (const uint8_t *)lists, sizeof lists - 1 },
-                           "too many keys or elements for one answer");
-    else if (error == KV_TOO_LONG)
-        session_note_limit(client,
-                           &(struct kv_argument){ (const uint8_t *)strings, sizeof strings - 1 },
-                           "a value is too long for ValueBytes, or for LCS");
+    for (size_t i = 0; i < sizeof limits / sizeof limits[0]; i++) {
+        const struct kv_argument command = { (const uint8_t *)limits[i].command,
+                                             (uint32_t)strlen(limits[i].command) };
+        if (limits[i].error == error)
+            session_note_limit(client, &command, limits[i].why);
+    }
 }
 
 void session_tell(struct client *client, const struct kv_answer *answer)
