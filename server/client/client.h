@@ -25,6 +25,9 @@
 #include "server/listener.h"
 #include "server/reactor.h"
 
+/* Limit for the replies to reads in one turn, all connections together: about 4 ms of copying. */
+#define CLIENT_READS_AT_ONCE_BYTES (8u << 20)
+
 struct clients; /* all client connections of one node; opaque */
 struct client;  /* one of them; opaque */
 struct tls;
@@ -64,7 +67,7 @@ struct clients_owner {
     enum client_verdict (*on_request)(void *context, struct client *client,
                                       const struct request *request);
     /* The size of the value that this read would return now: never too small, and not much too
-     * large. It is used to keep the replies of pending reads within the limits. NULL: assume the
+     * large, unless the read is much work. It is used to keep the replies of pending reads within the limits. NULL: assume the
      * largest possible value. What else it finds out goes to `request->cost`. */
     uint32_t (*value_size)(void *context, const struct client *client, struct request *request);
     /* Adds the subscribers at other nodes. Returns false if they are not known yet: then the request

@@ -23,9 +23,7 @@
 
 #define LEFTOVER_SIZE_MIN 64u
 #define LARGE_INPUT_SIZE (1u << 20)
-#define VALUE_REPLY_OVERHEAD 64u /* the header and line end of a value's reply */
-/* Limit for the replies to reads in one turn, all connections together: about 4 ms of copying. */
-#define READS_AT_ONCE_BYTES (8u << 20)
+#define VALUE_REPLY_OVERHEAD 64u  /* the header and line end of a value's reply */
 #define PRESSURE_READ_BYTES 2048u /* size of one read when more than half of the memory is in use */
 #define AHEAD_BYTES_MAX (4u << 20) /* are read behind a request that waits */
 
@@ -67,8 +65,9 @@ static enum step admit_read(const struct client *client, uint64_t cost)
     if (clients->reserved_bytes == 0)
         return STEP_DONE;
     /* A very large reply must be admitted some time even if there are always other reads. */
-    uint64_t counted = cost < READS_AT_ONCE_BYTES / 2 ? cost : READS_AT_ONCE_BYTES / 2;
-    if (clients->reserved_bytes + counted > READS_AT_ONCE_BYTES)
+    uint64_t counted =
+        cost < CLIENT_READS_AT_ONCE_BYTES / 2 ? cost : CLIENT_READS_AT_ONCE_BYTES / 2;
+    if (clients->reserved_bytes + counted > CLIENT_READS_AT_ONCE_BYTES)
         return STEP_STARVES;
     uint64_t all = clients_memory(clients) + clients->reserved_bytes + cost;
     return all > clients->memory_max - clients->memory_max / 4 ? STEP_STARVES : STEP_DONE;

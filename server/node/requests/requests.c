@@ -8,6 +8,8 @@
 #include "server/script/answer.h"
 
 #define SMALL_VALUE_SIZE 256
+/* A read that looks at more counts as if it told all that, so that few of them are in one turn. */
+#define LONG_READ_WORK (1u << 20)
 #define SCRIPT_ANSWER_BYTES 16384 /* expected size; the real one is known when the script has run */
 
 /* Answers the request now, or after the requests before it. */
@@ -315,7 +317,14 @@ uint32_t node_value_size(void *context, const struct client *client, struct requ
     if (request->type == REQUEST_SCRIPT)
         return SCRIPT_ANSWER_BYTES;
     request->cost = cost_of(node, client, request);
-    return request->cost.told < UINT32_MAX ? (uint32_t)request->cost.told : UINT32_MAX;
+    uint64_t size = request->cost.told;
+    if (request->cost.moved > LONG_READ_WORK && !kv_call_changes(&request->call)) {
+        const uint64_t work = request->cost.moved < CLIENT_READS_AT_ONCE_BYTES
+                                  ? request->cost.moved
+                                  : CLIENT_READS_AT_ONCE_BYTES;
+        size = work > size ? work : size;
+    }
+    return size < UINT32_MAX ? (uint32_t)size : UINT32_MAX;
 }
 
 /* Saves a snapshot of this node's store. Every node has its own, whatever its role. */
