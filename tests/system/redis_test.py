@@ -423,7 +423,7 @@ def in_order(command, answer):
 
 def same_in_script(command, ours, theirs):
     """The same for the command's answer, wherever it stands in that of the script."""
-    refusals = (re.sub(rb"^\$\d+\r\n(ERR|WRONG)", rb"-\1", answer) for answer in (ours, theirs))  # as text
+    refusals = (re.sub(rb"^\$\d+\r\n(ERR|WRONG|NOGROUP)", rb"-\1", answer) for answer in (ours, theirs))  # as text
     if same(command, ours, theirs) or same(command, *refusals):
         return True
     pairs = list(zip(items(ours), items(theirs)))
