@@ -2369,6 +2369,27 @@ START_TEST(who_loses_the_right_to_a_channel_while_asking_for_it_does_not_get_it)
 }
 END_TEST
 
+/* The node waits for a second until the client closes its side too. */
+START_TEST(a_connection_that_has_ended_may_lose_its_user)
+{
+    struct counting counting = { .fill = 0xa5 };
+    const struct kv_allocator allocator = counting_allocator(&counting);
+    struct kv *kv = kv_new(&allocator, (const uint8_t *)"sixteen byte key");
+    world_init(&world, &usual);
+    clients_allow_databases(world.clients);
+    peer_open(&world, &peer);
+    peer_say(&peer, "ping\r\nquit\r\n", 12);
+    await_end(&world, &peer);
+    change_user(kv, KV_DEFAULT_USER, "off");
+    turn(&world);
+    expect_in(&peer, "+PONG\r\n+OK\r\n");
+    ck_assert_uint_eq(stats_of(&world).clients, 1);
+    peer_close(&peer);
+    world_release(&world);
+    kv_free(kv);
+}
+END_TEST
+
 /* What a node answers by itself, and whether it does so where no leader tells it the users. */
 static const struct {
     const char *request;
@@ -3124,6 +3145,7 @@ int main(void)
     tcase_add_test(tcase, who_knows_the_password_does_not_wait_for_neighbours);
     tcase_add_test(tcase, a_client_with_wrong_settings_is_logged_once_a_minute);
     tcase_add_test(tcase, who_loses_the_right_to_a_channel_while_asking_for_it_does_not_get_it);
+    tcase_add_test(tcase, a_connection_that_has_ended_may_lose_its_user);
     tcase_add_loop_test(tcase, what_a_node_answers_by_itself_is_judged_by_the_newest_users, 0,
                         OWN_REQUESTS);
     tcase_add_test(tcase, so_are_transactions_subscriptions_and_snapshots);
