@@ -133,19 +133,21 @@ static struct span packed_at(const struct collection *collection, uint32_t place
 /* -- Values ------------------------------------------------------------------------------------ */
 
 struct root {
-    struct branch elements, index;
+    struct branch elements;
+    uint32_t longest;
+    struct branch index; /* from here on, sorted sets only */
     uint32_t swept;
 };
+#define SHORT_ROOT_SIZE offsetof(struct root, index)
 _Static_assert(sizeof(struct root) <= COLLECTION_ROOT_MAX, "the header says how long a root is");
 
-/* Only a sorted set has more than the root of its elements. */
 static inline struct root root_of(const struct collection_value *value)
 {
     struct root root = { .swept = 0 };
     if (value->is_large && value->size == sizeof(root))
         memcpy(&root, value->bytes, sizeof(root));
     else if (value->is_large && value->size > 0)
-        memcpy(&root.elements, value->bytes, sizeof(root.elements));
+        memcpy(&root, value->bytes, SHORT_ROOT_SIZE);
     return root;
 }
 
@@ -195,9 +197,9 @@ void collection_open(struct collection *collection, struct pages *pages,
     assert(value->type != KV_TYPE_STRING);
     collection->type = value->type;
     collection->is_large = value->is_large;
-    collection->elements =
-        (struct tree){ pages, orders[value->type], strings_of(value->type), false, root.elements };
-    collection->index = (struct tree){ pages, BY_NAME, 2, true, root.index };
+    collection->elements = (struct tree){ pages, orders[value->type], strings_of(value->type),
+                                          false, root.elements,       root.longest };
+    collection->index = (struct tree){ pages, BY_NAME, 2, true, root.index, 0 };
     if (root.elements.page == 0)
         tree_empty(&collection->elements);
     collection->swept = root.swept;
@@ -210,10 +212,10 @@ struct collection_value collection_value(struct collection *collection)
     struct collection_value value = { collection->type, collection->is_large, collection->packed,
                                       collection->packed_size };
     if (collection->is_large) {
-        const struct root root = { collection->elements.root, collection->index.root,
-                                   collection->swept };
+        const struct root root = { collection->elements.root, collection->elements.longest,
+                                   collection->index.root, collection->swept };
         value.bytes = collection->room;
-        value.size = collection->type == KV_TYPE_SORTED_SET ? sizeof(root) : sizeof(root.elements);
+        value.size = collection->type == KV_TYPE_SORTED_SET ? sizeof(root) : SHORT_ROOT_SIZE;
         memcpy(collection->room, &root, value.size);
     }
     return value;
@@ -232,6 +234,11 @@ uint32_t collection_count(const struct collection *collection)
 uint64_t collection_bytes(const struct collection *collection)
 {
     return collection->is_large ? collection->elements.root.bytes : collection->packed_size;
+}
+
+uint32_t collection_longest(const struct collection *collection)
+{
+    return collection->is_large ? collection->elements.longest : collection->packed_size;
 }
 
 uint64_t collection_bytes_before(const struct collection *collection, uint32_t place)

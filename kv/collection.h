@@ -106,6 +106,8 @@ uint32_t collection_count(const struct collection *collection); /* packed: O(byt
 /* The size of elements in packed form: of all, in O(1), or of those before a place. */
 uint64_t collection_bytes(const struct collection *collection);
 uint64_t collection_bytes_before(const struct collection *collection, uint32_t place);
+/* No element is longer than this in packed form. Nodes may differ in how much too high it is. O(1). */
+uint32_t collection_longest(const struct collection *collection);
 /* For kv_call_cost(): how much more memory one change may take if others hold the pages too; and how
  * many bytes `count` changes of one command read or copy, without what many changes share, if all add
  * `added` bytes. Both O(1). */

@@ -316,7 +316,8 @@ void cost_swap(const struct estimate *estimate)
 /* A collection as it is now. */
 struct measured {
     uint64_t count, bytes;
-    uint64_t told; /* an answer with all elements */
+    uint64_t told;    /* an answer with all elements */
+    uint64_t longest; /* of them, at most */
 };
 
 static void open_key(const struct estimate *estimate, const struct kv_argument *key,
@@ -330,7 +331,8 @@ static struct measured measure_opened(const struct opened *opened)
     const uint64_t count = collection_count(&opened->elements);
     const uint64_t bytes = collection_bytes(&opened->elements);
 
-    return (struct measured){ count, bytes, bytes + ELEMENT_TOLD * count };
+    return (struct measured){ count, bytes, bytes + ELEMENT_TOLD * count,
+                              collection_longest(&opened->elements) };
 }
 
 static struct measured measure(const struct estimate *estimate, const struct kv_argument *key)
@@ -368,8 +370,10 @@ static uint64_t longest_of_all(const struct estimate *estimate)
 static uint64_t size_of_any(const struct estimate *estimate, const struct measured *now,
                             uint64_t count)
 {
+    const uint64_t longest = estimate->pending.takes ? longest_of_all(estimate) : now->longest;
+
     count = smaller(count, UINT32_MAX);
-    const uint64_t old = smaller(count * estimate->kv->store->element_size_max, now->bytes);
+    const uint64_t old = smaller(count * longest, now->bytes);
     return smaller(count * longest_of_all(estimate), old + estimate->pending.grown);
 }
 
@@ -752,7 +756,8 @@ void cost_combine_sets(const struct estimate *estimate)
 
     if (how != KV_SETS_UNITE) {
         const struct measured *one = how == KV_SETS_INTERSECT ? &sets.smallest : &sets.first;
-        const struct measured any = { .bytes = sets.bytes_max };
+        const struct measured any = { .bytes = sets.bytes_max,
+                                      .longest = longest_of_all(estimate) };
         const uint64_t members = one->count + added;
         uint64_t visited = one->told + grown;
         if (how == KV_SETS_INTERSECT && !places_stay(estimate))

@@ -19,15 +19,19 @@ uint32_t tree_read(const struct tree *tree, const uint8_t *bytes, struct kv_argu
     return size;
 }
 
-void tree_write(const struct tree *tree, const struct kv_argument *strings,
-                struct tree_element *element)
+void tree_write(struct tree *tree, const struct kv_argument *strings, struct tree_element *element)
 {
+    uint32_t packed = 0;
+
     element->size = 0;
     element->has_strings = false;
     for (uint32_t i = 0; i < tree->strings; i++) {
         element->size += string_write(tree->pages, &strings[i], element->bytes + element->size);
         element->has_strings |= strings[i].size > string_here_max(tree->pages);
+        packed += string_packed_size(strings[i].size);
     }
+    if (tree->longest < packed)
+        tree->longest = packed;
 }
 
 uint64_t tree_name_key(const struct tree *tree, const struct kv_argument *name)

@@ -33,6 +33,7 @@ struct tree {
     uint32_t strings;   /* of an element: 1 or 2 */
     bool has_no_digest; /* it is 0, which saves hashing */
     struct branch root; /* held by whoever has the tree */
+    uint32_t longest; /* packed size of any element that was written for it; no part of the state */
 };
 
 /* Each level takes several times as many changes as the one below: this many are never reached. */
@@ -54,8 +55,7 @@ struct tree_element {
     bool has_strings; /* see struct page */
 };
 /* `strings` may point into any page, since nothing moves. */
-void tree_write(const struct tree *tree, const struct kv_argument *strings,
-                struct tree_element *element);
+void tree_write(struct tree *tree, const struct kv_argument *strings, struct tree_element *element);
 
 /* Replaces `removed` elements from place `from` on by `element`, or by nothing if it is NULL. */
 void tree_replace(struct tree *tree, uint32_t from, uint32_t removed,

@@ -209,6 +209,9 @@ static void check_item(struct side *side, const struct item *item, const struct 
     collection_open(&open, &side->pages, &item->value);
     ck_assert_uint_eq(collection_count(&open), twin->count);
     ck_assert_uint_eq(collection_bytes(&open), twin_bytes(twin));
+    for (uint32_t i = 0; i < twin->count; i++)
+        if (packed_size(twin->list[i].name) > collection_longest(&open))
+            ck_abort_msg("element %u is longer than the longest", i);
     for (int backwards = 0; backwards < 2; backwards++) {
         uint32_t i = 0;
         collection_walk(&walk, &open, 0, twin->count, backwards == 1);

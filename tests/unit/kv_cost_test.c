@@ -254,6 +254,15 @@ static void check_all_little(const struct said *rows, int count)
     }
 }
 
+START_TEST(a_long_element_costs_other_collections_nothing)
+{
+    fill();
+    RUN(LPUSH, "other *1000000");
+    check_all_little(at_places, LENGTH_OF(at_places));
+    check_all_little(by_chance, LENGTH_OF(by_chance));
+}
+END_TEST
+
 static const struct said ranges[] = {
     ROW(ZRANGESTORE, "d z '' ''", { 0, 9 }),
     ROW(ZRANGESTORE, "d z [5 [7", { 0, -1 }, KV_BY_SCORE),
@@ -517,6 +526,7 @@ int main(void)
     tcase_add_checked_fixture(tc, open_kv, close_kv);
     tcase_add_test(tc, a_long_string_is_no_element);
     tcase_add_test(tc, elements_at_known_places_cost_their_own_size);
+    tcase_add_test(tc, a_long_element_costs_other_collections_nothing);
     tcase_add_loop_test(tc, a_pop_under_way_may_bring_a_long_element_to_the_end, 0,
                         LENGTH_OF(reaching));
     tcase_add_test(tc, a_range_costs_what_it_has);
