@@ -23,6 +23,7 @@ from resp import Resp
 CHANGES = int(os.environ.get("RAFTKV_FAILOVER_CHANGES", "3" if "RAFTKV_TEST_SHORT" in os.environ else "20"))
 THREADS = 4
 JOBS_MIN = 20  # between two deaths, of each queue
+START_SECONDS_MAX = 120  # nine programs read thousands of files, beside tests that keep the disk busy
 QUEUES = ("lives", "dies")
 DEBIAN_PYTHON = "/usr/bin/python3"
 
@@ -142,6 +143,7 @@ def no_job_is_lost(build):
                 library.check_alive()
             return all(now >= old + JOBS_MIN for library in libraries for now, old in zip(library.counts(), before[library]))
 
+        eventually("all have begun", all_go_on, START_SECONDS_MAX)
         for _ in range(CHANGES):
             eventually("all go on", all_go_on, 30)
             hand_over(cluster, mortal)
@@ -156,4 +158,4 @@ def no_job_is_lost(build):
 
 
 if __name__ == "__main__":
-    run(no_job_is_lost, seconds=120 + 20 * CHANGES)
+    run(no_job_is_lost, seconds=START_SECONDS_MAX + 60 + 20 * CHANGES)
