@@ -31,6 +31,5 @@ subdir('server')
 subdir('spawner')
 subdir('cli')
 if get_option('tests')
-  check_dep = dependency('check', version: '>=0.15')
   subdir('tests')
 endif

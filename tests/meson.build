@@ -3,6 +3,9 @@ python = find_program('python3')
 # Then tests of scripts and sources are left out: they would say the same again.
 is_sanitized = get_option('b_sanitize') != 'none'
 
+check_dep = declare_dependency(dependencies: dependency('check', version: '>=0.15'),
+  link_whole: static_library('points', 'unit/points.c'), link_args: '-Wl,--wrap=_mark_point')
+
 # How `./dev test` runs what is many times slower. RAFTKV_TEST_SHORT: tests/unit/slow.h, where 15 is odd, and
 # no divisor of a block. CK_FORK: tests/unit/forked.h.
 add_test_setup('valgrind', timeout_multiplier: 20,
