@@ -325,12 +325,12 @@ START_TEST(the_clock_is_looked_at_within_long_calls)
     host_start(&host);
     host.budget.now_ns = set_ns;
     snprintf(source, sizeof source,
-             "local s, t = ('x'):rep(2e6), {} for i = 1, 1e5 do t[i] = 'some text' .. i end "
+             "local s, t = ('x'):rep(2e6), {} for i = 1, %d do t[i] = 'some text' .. i end "
              "local json, maps = '[' .. ('1,'):rep(1e6) .. '1]', {} "
              "for i = 1, 20 do maps[i] = {map = {}} end local encode = cjson.encode "
              "local zeros = 'c' .. ('0'):rep(2e6) .. '1' "
              "redis.call('look') local r = %s",
-             patient[_i]);
+             strstr(patient[_i], "(t)") != NULL ? 100000 : 0, patient[_i]);
     answer_of(&host, source, &told);
     ck_assert_msg(strstr(told.text, "HeartbeatMs") != NULL, "%s answers %s", patient[_i],
                   told.text);
