@@ -350,6 +350,7 @@ END_TEST
 
 static char folder[] = "/tmp/raftkv-tls-XXXXXX";
 static struct tls_identity authority, stranger; /* two that sign */
+static uint64_t now_ms; /* read once, so that certificates are whole days apart */
 
 /* The same text for the same name. */
 static const char *path_of(const char *name)
@@ -366,7 +367,6 @@ static const char *path_of(const char *name)
 static struct tls_identity make(const struct tls_identity *signer, const char *name,
                                 const char *host, int first_day, int last_day)
 {
-    const uint64_t now_ms = os_wall_ms(os);
     const struct tls_order order = { .name = name,
                                      .hosts = &host,
                                      .host_count = host == NULL ? 0 : 1,
@@ -394,6 +394,7 @@ static void save_identity(const char *name, const struct tls_identity *identity)
 static void make_authorities(void)
 {
     os = os_linux_new();
+    now_ms = os_wall_ms(os);
     strcpy(folder + strlen(folder) - 6, "XXXXXX");
     ck_assert_ptr_nonnull(mkdtemp(folder));
     authority = make(NULL, "ours", NULL, -1, 9);
