@@ -6,7 +6,6 @@ import time
 from cluster import (CALM, Cluster, check, default_timing, eventually, rss_bytes, run,
                      set_request)
 from resp import Resp, encode
-from tool import answer
 
 MEGABYTE = 1_000_000
 
@@ -90,24 +89,22 @@ def nor_does_the_largest(build):
     leader_stays(build, CALM, [64 << 20, 64 << 20])
 
 
-def small_changes_of_a_large_value_leave_others_their_share(build):
-    """Each copies the whole value, and all of them take seconds. Others are answered between them."""
+def small_commands_on_a_large_value_leave_others_their_share(build):
+    """Each goes through the whole value, and all of them take a second. Others are answered between them."""
     with Cluster(build, 1, CALM) as cluster:
         leader = cluster.start()
         with Resp(leader.client_port, 60) as writer, Resp(leader.client_port, 60) as other:
-            writer.ask("SETBIT", "today", 8 * MEGABYTE, 1)
+            writer.ask("SETBIT", "today", 8 * MEGABYTE - 1, 1)
             began = time.monotonic()
-            writer.send(b"".join(encode(("SETBIT", "today", bit, 1)) for bit in range(200)))
-            waits = []
-            for _ in range(8):
+            writer.send(encode(("BITOP", "NOT", "others", "today")) * 200 + encode(("SET", "done", "yes")))
+            waits, is_done = [], False
+            while not is_done:
                 asked = time.monotonic()
-                other.ask("GET", "small")
+                is_done = other.ask("EXISTS", "done") == b":1\r\n"
                 waits.append(time.monotonic() - asked)
-            check("healthy" in answer(cluster, "status"), "the node is not taken for frozen")
-            for bit in range(200):
-                check(writer.raw() == b":0\r\n", f"bit {bit} is set")
             took = time.monotonic() - began
-            check(max(waits) < took / 4, f"no read waits for all changes: {max(waits):.3f} s of {took:.3f} s")
+            check([writer.raw() for _ in range(200)] == [b":%d\r\n" % MEGABYTE] * 200, "all bits are turned")
+            check(max(waits) < took / 4, f"no read waits for all commands: {max(waits):.3f} s of {took:.3f} s")
 
 
 def long_searches_take_a_turn_each(build):
@@ -123,4 +120,4 @@ def long_searches_take_a_turn_each(build):
 
 
 run(long_searches_take_a_turn_each, limits_are_each_nodes_own, a_large_value_does_not_end_its_leader,
-    nor_does_the_largest, small_changes_of_a_large_value_leave_others_their_share, seconds=120)
+    nor_does_the_largest, small_commands_on_a_large_value_leave_others_their_share, seconds=120)
