@@ -20,7 +20,7 @@ wrong_clock = shared_module('wrong_clock', 'wrong_clock.c',
 foreach name : system_tests
   is_alone = name in run_alone and not is_sanitized
   priority = name in run_first ? 10 : 5
-  test(name + '_system', python, suite: 'system', timeout: 240,
+  test(name + '_system', python, suite: is_alone ? ['system', 'alone'] : 'system', timeout: 240,
     is_parallel: not is_alone, priority: is_alone ? -10 : priority,
     args: [files(name + '_test.py'), meson.project_build_root()],
     depends: [server_exe, spawner_exe, cli_exe, histcheck_exe, slow_flushes, wrong_clock])
