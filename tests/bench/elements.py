@@ -62,8 +62,8 @@ def measure_speed(build, directory, rounds):
 
 @contextlib.contextmanager
 def one_node_and_redis(build, directory):
-    """[(a client, the server's process id)]"""
-    with Cluster(build, 1, directory=directory) as cluster:
+    """[(a client, the server's process id)]. No snapshot is saved, which would keep old pages for a while."""
+    with Cluster(build, 1, limits=LIMITS, directory=directory) as cluster:
         node = cluster.start()
         redis = Redis(build, directory)
         try:
