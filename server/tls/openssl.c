@@ -91,9 +91,9 @@ void engine_context_free(struct engine_context *context)
 
 /* Either there is a key in common, or there are certificates: who answers must not get by with a
  * certificate where a key is asked for. Whom a node accepts as a client, its context says. */
-static void choose_side(struct engine *engine, enum tls_side side, uint64_t unix_ms)
+static void choose_side(struct engine *engine, enum tls_side side)
 {
-    X509_VERIFY_PARAM_set_time(SSL_get0_param(engine->ssl), (time_t)(unix_ms / 1000));
+    X509_VERIFY_PARAM_set_time(SSL_get0_param(engine->ssl), (time_t)(engine->unix_ms / 1000));
     if (side == TLS_DIALLED) {
         SSL_set_accept_state(engine->ssl);
         return;
@@ -102,28 +102,43 @@ static void choose_side(struct engine *engine, enum tls_side side, uint64_t unix
     SSL_set_connect_state(engine->ssl);
 }
 
-struct engine *engine_new(struct engine_context *context, enum tls_side side, uint64_t unix_ms,
-                          struct buffer *in, struct buffer *out)
+/* Returns false if there is no memory. */
+static bool begin(struct engine *engine, enum tls_side side)
 {
-    struct engine *engine = calloc(1, sizeof *engine);
-    BIO *bio = engine == NULL ? NULL : BIO_new(context->method);
+    BIO *bio = BIO_new(engine->context->method);
 
     if (bio != NULL)
-        engine->ssl = SSL_new(context->ssl);
-    if (engine == NULL || engine->ssl == NULL) {
+        engine->ssl = SSL_new(engine->context->ssl);
+    if (engine->ssl == NULL) {
         BIO_free(bio);
-        free(engine);
-        return NULL;
+        return false;
     }
-    engine->context = context;
-    engine->in = in;
-    engine->out = out;
-    engine->has_key = context->keys != NULL;
     BIO_set_data(bio, engine);
     BIO_set_init(bio, 1);
     SSL_set_bio(engine->ssl, bio, bio); /* takes it over */
     SSL_set_app_data(engine->ssl, engine);
-    choose_side(engine, side, unix_ms);
+    choose_side(engine, side);
+    return true;
+}
+
+/* To begin takes 50 us, and thousands of clients may say hello at once. So the side that was dialled does it
+ * with its first read, for which a node has a budget. */
+struct engine *engine_new(struct engine_context *context, enum tls_side side, uint64_t unix_ms,
+                          struct buffer *in, struct buffer *out)
+{
+    struct engine *engine = malloc(sizeof *engine);
+
+    if (engine == NULL)
+        return NULL;
+    *engine = (struct engine){ .context = context,
+                               .in = in,
+                               .out = out,
+                               .has_key = context->keys != NULL,
+                               .unix_ms = unix_ms };
+    if (side == TLS_DIALS && !begin(engine, side)) {
+        free(engine);
+        return NULL;
+    }
     return engine;
 }
 
@@ -169,7 +184,7 @@ void engine_free(struct engine *engine)
 /* OpenSSL calls a session resumed if it began with a pre-shared key. */
 bool engine_is_open(const struct engine *engine)
 {
-    return SSL_is_init_finished(engine->ssl) &&
+    return engine->ssl != NULL && SSL_is_init_finished(engine->ssl) &&
            (!engine->has_key || SSL_session_reused(engine->ssl));
 }
 
@@ -249,6 +264,8 @@ ptrdiff_t engine_read(struct engine *engine, void *bytes, size_t size)
 {
     size_t count;
 
+    if (engine->ssl == NULL && !begin(engine, TLS_DIALLED))
+        return -ENOMEM;
     warm(engine);
     forget_errors();
     if (SSL_read_ex(engine->ssl, bytes, size, &count) == 1)
@@ -268,6 +285,8 @@ bool engine_is_at_end(struct engine *engine)
     size_t count;
     char byte;
 
+    if (engine->ssl == NULL)
+        return false;
     ERR_clear_error();
     const int result = SSL_peek_ex(engine->ssl, &byte, 1, &count);
     const bool is_at_end =
@@ -278,7 +297,7 @@ bool engine_is_at_end(struct engine *engine)
 
 bool engine_has_rest(const struct engine *engine)
 {
-    return SSL_has_pending(engine->ssl) == 1;
+    return engine->ssl != NULL && SSL_has_pending(engine->ssl) == 1;
 }
 
 int engine_write(struct engine *engine, const void *bytes, size_t size)
@@ -295,7 +314,7 @@ int engine_write(struct engine *engine, const void *bytes, size_t size)
 /* A second call would read, and fail if there is anything but the other side's end. */
 void engine_end(struct engine *engine)
 {
-    if (SSL_is_init_finished(engine->ssl) &&
+    if (engine->ssl != NULL && SSL_is_init_finished(engine->ssl) &&
         (SSL_get_shutdown(engine->ssl) & SSL_SENT_SHUTDOWN) == 0)
         (void)SSL_shutdown(engine->ssl);
     ERR_clear_error();

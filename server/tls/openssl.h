@@ -26,7 +26,8 @@ struct engine_context {
 #define ENGINE_NAME_SIZE 32
 struct engine {
     struct engine_context *context;
-    SSL *ssl;
+    SSL *ssl;            /* of the side that was dialled: NULL until it reads */
+    uint64_t unix_ms;    /* as given to engine_new() */
     uint32_t warm_place; /* in the context, from 1 on; 0: none */
     struct buffer *in, *out;
     bool has_key;                   /* shares one with the other side, or means to */

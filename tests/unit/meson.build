@@ -147,6 +147,7 @@ hunters = [] # those that planted bugs go into, if there are any (tests/mutants/
 wrapped = {
   'kv_cost': ['-Wl,--wrap=collection_cut', '-Wl,--wrap=collection_remove'],
   'kv_elements': ['-Wl,--wrap=collection_get'],
+  'tls': ['-Wl,--wrap=SSL_new'],
 }
 foreach name, libs : unit_tests
   listed += name

@@ -268,6 +268,38 @@ START_TEST(nodes_meet_if_they_share_a_key)
 }
 END_TEST
 
+static unsigned begun; /* connections, in the library */
+
+void *__real_SSL_new(void *context);
+void *__wrap_SSL_new(void *context);
+
+void *__wrap_SSL_new(void *context)
+{
+    begun++;
+    return __real_SSL_new(context);
+}
+
+/* A node has a budget for the reads of handshakes, and for nothing before them. */
+START_TEST(who_was_dialled_does_nothing_before_it_reads)
+{
+    char user[TLS_USER_MAX], byte;
+    struct pair pair;
+
+    begun = 0;
+    pair_open(&pair, KEY_A, KEY_A);
+    struct tls *dialled = pair.ends[1].tls;
+    ck_assert(!tls_is_open(dialled) && !tls_look_for_end(dialled) && !tls_user(dialled, user));
+    ck_assert_int_eq(tls_sendv(dialled, &(struct iovec){ "x", 1 }, 1), -EAGAIN);
+    tls_end(dialled);
+    ck_assert_uint_eq(begun, 1);
+    if (_i == 1) {
+        ck_assert_int_eq(tls_recv(dialled, &byte, 1), -EAGAIN);
+        ck_assert_uint_eq(begun, 2);
+    }
+    pair_close(&pair);
+}
+END_TEST
+
 START_TEST(keys_can_change_between_two_connections)
 {
     char file[] = "/tmp/raftkv-keys-XXXXXX";
@@ -665,6 +697,7 @@ int main(void)
         tcase_add_test(tcase, keys_are_renewed_before_they_wear_out);
     tcase_add_loop_test(tcase, nodes_meet_if_they_share_a_key, 0,
                         sizeof meetings / sizeof meetings[0]);
+    tcase_add_loop_test(tcase, who_was_dialled_does_nothing_before_it_reads, 0, 2);
     tcase_add_test(tcase, keys_can_change_between_two_connections);
     tcase_add_loop_test(tcase, only_good_files_are_taken, 0, sizeof files / sizeof files[0]);
     tcase_add_loop_test(tcase, what_was_changed_on_the_way_is_refused, 0, 3);
