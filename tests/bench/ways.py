@@ -142,9 +142,10 @@ def tls_promises(found):
     """Like promises()."""
     for depth, most in TLS_COST_MAX.items():
         for mode in "set", "get":
-            more = statistics.median(encrypted[1] - plain[1] for plain, encrypted in zip(
-                found["raftkv", mode, depth, False], found["raftkv", mode, depth, True]))
-            yield f"TLS costs a node at most {most} us for a {mode}, {depth} under way", more, more <= most
+            more, theirs = (statistics.median(encrypted[1] - plain[1] for plain, encrypted in zip(
+                found[store, mode, depth, False], found[store, mode, depth, True])) for store in ("raftkv", "Redis"))
+            yield (f"TLS costs a node at most {most} us for a {mode}, {depth} under way (Redis {theirs:.2f})",
+                   more, more <= most)
     for (mode, depth), least in TLS_RATIO_MIN.items():
         ratio = statistics.median(ours[0] / theirs[0] for ours, theirs in zip(
             found["raftkv", mode, depth, True], found["Redis", mode, depth, True]))
