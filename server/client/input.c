@@ -487,6 +487,8 @@ static size_t receive(struct client *client, uint8_t *bytes, size_t size,
     client->is_readable = false;
     if (count == 0)
         client->is_at_end = true;
+    else if (count == -ENOMEM)
+        client_close_later(client, "out of memory", &clients->stats.closed_memory);
     else if (count != -EAGAIN)
         client_close_later(client, NULL, NULL); /* reset by the client: not worth a log line */
     return 0;

@@ -269,6 +269,7 @@ START_TEST(nodes_meet_if_they_share_a_key)
 END_TEST
 
 static unsigned begun; /* connections, in the library */
+static bool is_out_of_memory;
 
 void *__real_SSL_new(void *context);
 void *__wrap_SSL_new(void *context);
@@ -276,7 +277,7 @@ void *__wrap_SSL_new(void *context);
 void *__wrap_SSL_new(void *context)
 {
     begun++;
-    return __real_SSL_new(context);
+    return is_out_of_memory ? NULL : __real_SSL_new(context);
 }
 
 /* A node has a budget for the reads of handshakes, and for nothing before them. */
@@ -292,10 +293,10 @@ START_TEST(who_was_dialled_does_nothing_before_it_reads)
     ck_assert_int_eq(tls_sendv(dialled, &(struct iovec){ "x", 1 }, 1), -EAGAIN);
     tls_end(dialled);
     ck_assert_uint_eq(begun, 1);
-    if (_i == 1) {
-        ck_assert_int_eq(tls_recv(dialled, &byte, 1), -EAGAIN);
-        ck_assert_uint_eq(begun, 2);
-    }
+    is_out_of_memory = _i == 1;
+    ck_assert_int_eq(tls_recv(dialled, &byte, 1), is_out_of_memory ? -ENOMEM : -EAGAIN);
+    is_out_of_memory = false;
+    ck_assert_uint_eq(begun, 2);
     pair_close(&pair);
 }
 END_TEST
