@@ -394,7 +394,7 @@ def a_collection_expires_whole(build):
         answer(cluster, "import", input=(lines("brief", 0.001) + lines("long", 5000) + lines("last", 0.001)).encode())
         eventually("they are gone", lambda: client.value("EXISTS", "brief", "last") == 0)
         check(client.value("LLEN", "long") == 3000 and 0 < client.value("TTL", "long") <= 5000, "or whole, with their time")
-        check(call(cluster, "import", input=(lines("part", 5) + "nonsense\n").encode()).returncode == 64, "it is stopped")
+        check(call(cluster, "import", input=(lines("part", 5000) + "nonsense\n").encode()).returncode == 64, "it is stopped")
         check(client.value("TTL", "part") > 0, "and what it leaves does not live for ever")
 
 
