@@ -6,9 +6,10 @@ is_sanitized = get_option('b_sanitize') != 'none'
 check_dep = declare_dependency(dependencies: dependency('check', version: '>=0.15'),
   link_whole: static_library('points', 'unit/points.c'), link_args: '-Wl,--wrap=_mark_point')
 
-# How `./dev test` runs what is many times slower; `crowded`: three tests share a core. RAFTKV_TEST_SHORT:
-# tests/unit/slow.h, where 15 is odd, and no divisor of a block. CK_FORK: tests/unit/forked.h.
-add_test_setup('crowded', timeout_multiplier: 3, env: {'CK_TIMEOUT_MULTIPLIER': '3', 'RAFTKV_SLOW': '3'})
+# How `./dev test` runs what is many times slower. RAFTKV_TEST_SHORT: tests/unit/slow.h, where 15 is odd, and
+# no divisor of a block. CK_FORK: tests/unit/forked.h. In `crowded`, three tests share a core: what hangs is ended
+# later, and times that a test asserts stay as they are.
+add_test_setup('crowded', timeout_multiplier: 3, env: {'CK_DEFAULT_TIMEOUT': '30', 'RAFTKV_CROWD': '3'})
 add_test_setup('valgrind', timeout_multiplier: 20,
   exe_wrapper: ['valgrind', '--quiet', '--error-exitcode=99', '--leak-check=full'],
   env: {'CK_FORK': 'no', 'CK_TIMEOUT_MULTIPLIER': '20', 'RAFTKV_TEST_SHORT': '15'})

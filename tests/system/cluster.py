@@ -17,8 +17,9 @@ connection can sit on the port of a node that is down, and each is reserved by a
 so that tests can run side by side.
 
 The environment: RAFTKV_BUILD (the build directory, if not the first argument), RAFTKV_SLOW (a
-factor on every deadline; at least 5 with a sanitizer in the binary), RAFTKV_TEST_DIR (where data
-directories go), RAFTKV_KEEP (leave them there)."""
+factor on every deadline; at least 5 with a sanitizer in the binary), RAFTKV_CROWD (how many tests share
+a core: a factor on the deadlines that only end what hangs), RAFTKV_TEST_DIR (where data directories
+go), RAFTKV_KEEP (leave them there)."""
 
 import ctypes
 import hashlib
@@ -55,6 +56,7 @@ CALM = {"HeartbeatMs": 100, "ElectionMinMs": 800, "ElectionMaxMs": 1200}
 
 EXIT_SKIPPED = 77  # to meson
 
+CROWD = int(os.environ.get("RAFTKV_CROWD", "1"))
 COMPLAINTS = r"Sanitizer: |runtime error: |Assertion [`'].* failed"
 
 _libc = ctypes.CDLL(None)
@@ -89,7 +91,7 @@ def check(holds, sentence):
         raise Failure(sentence)
 
 
-def eventually(sentence, predicate, seconds=15):
+def eventually(sentence, predicate, seconds=15 * CROWD):
     """Poll until `predicate` returns something true, and return that."""
     deadline = time.monotonic() + patience(seconds)
     while True:
@@ -133,7 +135,7 @@ def run(*tests, seconds=60):
     signal.signal(signal.SIGTERM, stop)
     signal.signal(signal.SIGINT, stop)
     signal.signal(signal.SIGALRM, stop)
-    signal.alarm(int(patience(seconds)) + 1)
+    signal.alarm(int(patience(seconds)) * CROWD + 1)
 
     chosen = [test for test in tests
               if (test.__name__ in wanted if wanted else _is_drawn(test))]
@@ -228,7 +230,7 @@ class Connection:
     """A socket with the text protocol on it; every wait has a deadline (TimeoutError). The end of
     the stream in the middle of something is a ConnectionError."""
 
-    def __init__(self, port, timeout=5.0, host=HOST):
+    def __init__(self, port, timeout=5.0 * CROWD, host=HOST):
         self.timeout = timeout
         self.socket = socket.create_connection((host, port), timeout=timeout)
         if self.socket.getsockname() == self.socket.getpeername():
@@ -643,7 +645,7 @@ class Node:
             self.signal(signal.SIGTERM)
         return self.exit_code(seconds)
 
-    def connect(self, timeout=5.0):
+    def connect(self, timeout=5.0 * CROWD):
         return Connection(self.client_port, patience(timeout), self.host)
 
     def status(self, timeout=1.0):
