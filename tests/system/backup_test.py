@@ -406,7 +406,8 @@ def a_leader_that_cannot_commit_makes_no_backup(build):
                   b"cannot commit the first entry of its term" in done.stderr,
                   f"no backup of node {node.id}, led by {leader.id}: {done}")
         follower.hang.unlink()
-        check(answer(cluster, "get", "color") == "red\n", "the leader goes on")
+        eventually("the leader goes on", lambda: call(cluster, "get", "color").returncode == 0)
+        check(answer(cluster, "get", "color") == "red\n", "with what was written")
         host, _, file = answer(cluster, "snapshot", "save", "early").strip().partition(":")
         check(pathlib.Path(file).is_file(), f"and makes a backup: {host}:{file}")
 
