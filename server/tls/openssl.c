@@ -65,12 +65,27 @@ static BIO_METHOD *make_method(void)
     return NULL;
 }
 
+/* In older releases, SSL_free_buffers() also frees a record that was read in part (CVE-2024-4741), and
+ * the next read returns the bytes of another connection. It is the library at run time that counts. */
+static bool can_free_buffers(void)
+{
+    static const unsigned long first_mended[] = { 0x300000e0, 0x30100060, 0x30200020, 0x30300010 };
+    const unsigned long version = OpenSSL_version_num(); /* 0xMNN00PP0: major, minor, patch */
+
+    for (size_t i = 0; i < sizeof first_mended / sizeof first_mended[0]; i++)
+        if (version >> 20 == first_mended[i] >> 20)
+            return version >= first_mended[i];
+    return true;
+}
+
 struct engine_context *engine_context_new(struct error *error)
 {
     struct engine_context *context = calloc(1, sizeof *context);
 
-    if (context != NULL)
+    if (context != NULL) {
         context->method = make_method();
+        context->can_free_buffers = can_free_buffers();
+    }
     if (context != NULL && context->method != NULL)
         return context;
     error_set_errno(error, -ENOMEM, "cannot use TLS");
@@ -117,6 +132,8 @@ static bool begin(struct engine *engine, enum tls_side side)
     BIO_set_init(bio, 1);
     SSL_set_bio(engine->ssl, bio, bio); /* takes it over */
     SSL_set_app_data(engine->ssl, engine);
+    if (!engine->context->can_free_buffers)
+        (void)SSL_set_mode(engine->ssl, SSL_MODE_RELEASE_BUFFERS);
     choose_side(engine, side);
     return true;
 }
@@ -163,7 +180,7 @@ static void warm(struct engine *engine)
     struct engine_context *context = engine->context;
     const uint32_t place = context->warm_next;
 
-    if (engine->warm_place != 0)
+    if (engine->warm_place != 0 || !context->can_free_buffers)
         return;
     cool(context->warm[place]);
     context->warm[place] = engine;

@@ -11,7 +11,8 @@
 #define ENGINE_GROUPS ENGINE_FAST_GROUPS ":P-384"
 
 /* OpenSSL's buffers take 32 KiB for each connection, and half a microsecond to allocate. So only those
- * have them that were used last. */
+ * have them that were used last. A library that cannot be told to free them does so by itself, after
+ * each record. */
 #define ENGINE_WARM_MAX 64u
 
 struct engine_context {
@@ -19,6 +20,7 @@ struct engine_context {
     const struct secrets *keys; /* of the cluster; NULL: certificates */
     SSL_CTX *ssl;
     BIO_METHOD *method;
+    bool can_free_buffers;
     struct engine *warm[ENGINE_WARM_MAX]; /* with buffers; or NULL */
     uint32_t warm_next;                   /* the place of the next one */
 };

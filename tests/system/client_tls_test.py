@@ -2,6 +2,7 @@
 """Clients that speak TLS, on the port of those that do not: every byte arrives, certificates are replaced under load,
 a certificate is a login, and all clients may come at once."""
 
+import concurrent.futures
 import contextlib
 import os
 import signal
@@ -89,6 +90,22 @@ def all_bytes_arrive(build):
                 check(b"needs TLS" in other.ask(b"get large\r\n").line, "others hear what is wrong")
             with nodes[0].connect() as other:
                 check(b"-ERR this port needs TLS" in other.ask(b"*1\r\n$4\r\nPING\r\n").line, "also in RESP")
+
+
+def no_client_gets_the_bytes_of_another(build):
+    """More clients than the library keeps buffers for, whose requests end within records."""
+    with Cluster(build, 1) as cluster, contextlib.ExitStack() as stack:
+        node, context = start(cluster)[0], trust(cluster)
+        clients = [stack.enter_context(Encrypted(node.client_port, context)) for _ in range(200)]
+        values = [{b"%d:%d" % (i, n): b"%03d:%d" % (i, n) * 10000 for n in range(6)} for i in range(len(clients))]
+        requests = [b"".join(b"*3\r\n$3\r\nSET\r\n$%d\r\n%s\r\n$%d\r\n%s\r\n" % (len(key), key, len(value), value)
+                             for key, value in own.items()) for own in values]
+        with concurrent.futures.ThreadPoolExecutor(len(clients)) as pool:
+            list(pool.map(Encrypted.send, clients, requests))
+        answers = {client.line() for client, own in zip(clients, values) for _ in own}
+        with node.connect() as plain:
+            wrong = [key for own in values for key, value in own.items() if plain.ask(b"get %s\r\n" % key).value != value]
+        check(not wrong and answers == {b"+OK"}, f"all values are stored as they were sent: {len(wrong)} are not")
 
 
 def fill(client, other):
@@ -407,7 +424,8 @@ def idle_clients_leave_memory_to_others(build):
 
 
 if __name__ == "__main__":
-    run(all_bytes_arrive, nothing_is_lost_at_the_end, certificates_change_while_clients_come,
+    run(all_bytes_arrive, no_client_gets_the_bytes_of_another, nothing_is_lost_at_the_end,
+        certificates_change_while_clients_come,
         an_expired_certificate_stops_no_cluster, a_certificate_is_a_login, an_old_session_needs_a_valid_certificate,
         clients_move_to_another_authority, a_client_refuses_another_name, who_leaves_while_it_waits_gets_no_element,
         all_clients_come_at_once, idle_clients_leave_memory_to_others, seconds=120)

@@ -147,7 +147,7 @@ hunters = [] # those that planted bugs go into, if there are any (tests/mutants/
 wrapped = {
   'kv_cost': ['-Wl,--wrap=collection_cut', '-Wl,--wrap=collection_remove'],
   'kv_elements': ['-Wl,--wrap=collection_get'],
-  'tls': ['-Wl,--wrap=SSL_new'],
+  'tls': ['-Wl,--wrap=SSL_new', '-Wl,--wrap=SSL_free_buffers', '-Wl,--wrap=OpenSSL_version_num'],
 }
 foreach name, libs : unit_tests
   listed += name

@@ -4,6 +4,7 @@
 #include <check.h>
 #include <errno.h>
 #include <fnmatch.h>
+#include <malloc.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -13,8 +14,8 @@
 #include <unistd.h>
 
 #include "server/os/os_linux.h"
-#include "server/tls/engine.h"
 #include "server/tls/make.h"
+#include "server/tls/openssl.h"
 #include "tests/unit/slow.h"
 
 #define KEY_A "0123456789abcdef0123456789abcdef"
@@ -209,33 +210,165 @@ START_TEST(all_bytes_arrive_in_order_over_narrow_sockets)
 }
 END_TEST
 
+/* -- The library alone, without sockets -------------------------------------------------------- */
+
+static const struct secrets key_a = { .size = sizeof KEY_A - 1, .text = KEY_A };
+
+struct link {
+    struct engine *one, *other;
+    struct buffer to_one, to_other;
+};
+
+static void link_open(struct link *link, struct engine_context *cluster)
+{
+    char byte;
+
+    *link = (struct link){ 0 };
+    link->one = engine_new(cluster, TLS_DIALS, 0, &link->to_one, &link->to_other);
+    link->other = engine_new(cluster, TLS_DIALLED, 0, &link->to_other, &link->to_one);
+    while (!engine_is_open(link->one) || !engine_is_open(link->other)) {
+        ck_assert_int_eq(engine_read(link->one, &byte, 1), -EAGAIN);
+        ck_assert_int_eq(engine_read(link->other, &byte, 1), -EAGAIN);
+    }
+}
+
+static void link_close(struct link *link)
+{
+    engine_free(link->one);
+    engine_free(link->other);
+    buffer_release(&link->to_one);
+    buffer_release(&link->to_other);
+}
+
 /* Links live for months: the keys of a connection change on the way, with 27 bytes more. */
 START_TEST(keys_are_renewed_before_they_wear_out)
 {
-    struct secrets keys = { .size = sizeof KEY_A - 1, .text = KEY_A };
-    struct buffer to[2] = { { 0 } };
-    struct error error;
-    struct engine_context *cluster = engine_cluster_new(&keys, &error);
-    struct engine *one = engine_new(cluster, TLS_DIALS, 0, &to[0], &to[1]);
-    struct engine *other = engine_new(cluster, TLS_DIALLED, 0, &to[1], &to[0]);
+    struct engine_context *cluster = engine_cluster_new(&key_a, NULL);
+    struct link link;
     int renewals = 0;
     char byte;
 
-    while (!engine_is_open(one) || !engine_is_open(other)) {
-        ck_assert_int_eq(engine_read(one, &byte, 1), -EAGAIN);
-        ck_assert_int_eq(engine_read(other, &byte, 1), -EAGAIN);
-    }
+    link_open(&link, cluster);
     for (int i = 0; i < 1 << 17; i++) {
-        ck_assert(engine_write(one, "x", 1) == 0);
-        renewals += to[1].size == 1 + 22 + 27;
-        ck_assert(engine_read(other, &byte, 1) == 1 && byte == 'x');
+        ck_assert(engine_write(link.one, "x", 1) == 0);
+        renewals += link.to_other.size == 1 + 22 + 27;
+        ck_assert(engine_read(link.other, &byte, 1) == 1 && byte == 'x');
     }
     ck_assert_int_eq(renewals, 1);
-    engine_free(one);
-    engine_free(other);
+    link_close(&link);
     engine_context_free(cluster);
-    buffer_release(&to[0]);
-    buffer_release(&to[1]);
+}
+END_TEST
+
+#define CROWD (ENGINE_WARM_MAX + 8)
+
+/* Each connection stops within a record until all others have had their turn: after a read of half
+ * of it, or when only its header has come. An old library fails here if it is told to free buffers. */
+START_TEST(a_part_of_a_record_stays_with_its_connection)
+{
+    struct engine_context *cluster = engine_cluster_new(&key_a, NULL);
+    struct link links[CROWD];
+    uint8_t bytes[1000], got[sizeof bytes];
+    const size_t first = _i == 0 ? sizeof bytes / 2 : 0, rest = sizeof bytes - first;
+
+    for (unsigned i = 0; i < CROWD; i++) {
+        link_open(&links[i], cluster);
+        memset(bytes, (int)i, sizeof bytes);
+        ck_assert_int_eq(engine_write(links[i].one, bytes, sizeof bytes), 0);
+        struct buffer *wire = &links[i].to_other;
+        uint8_t body[sizeof bytes + 22 - SSL3_RT_HEADER_LENGTH];
+        const size_t late = first > 0 ? 0 : sizeof body;
+        wire->size -= late;
+        memcpy(body, buffer_end(wire), late);
+        ck_assert_int_eq(engine_read(links[i].other, got, sizeof got / 2),
+                         first > 0 ? (ptrdiff_t)first : -EAGAIN);
+        ck_assert(buffer_reserve(wire, late));
+        buffer_add(wire, body, late);
+    }
+    for (unsigned i = 0; i < CROWD; i++) {
+        memset(bytes, (int)i, sizeof bytes);
+        ck_assert_int_eq(engine_read(links[i].other, got, sizeof got), (ptrdiff_t)rest);
+        ck_assert_msg(memcmp(got, bytes, rest) == 0, "connection %u has other bytes", i);
+        link_close(&links[i]);
+    }
+    engine_context_free(cluster);
+}
+END_TEST
+
+static unsigned long pretended_version; /* 0: the true one */
+static unsigned frees;                  /* calls of SSL_free_buffers() */
+static unsigned buffers;                /* the library's allocations that have room for a record */
+
+unsigned long __real_OpenSSL_version_num(void);
+unsigned long __wrap_OpenSSL_version_num(void);
+int __real_SSL_free_buffers(SSL *ssl);
+int __wrap_SSL_free_buffers(SSL *ssl);
+
+unsigned long __wrap_OpenSSL_version_num(void)
+{
+    return pretended_version != 0 ? pretended_version : __real_OpenSSL_version_num();
+}
+
+int __wrap_SSL_free_buffers(SSL *ssl)
+{
+    frees++;
+    return __real_SSL_free_buffers(ssl);
+}
+
+static void *counted_realloc(void *memory, size_t size, const char *file, int line)
+{
+    (void)file, (void)line;
+    buffers -= malloc_usable_size(memory) >= ENGINE_RECORD_MAX;
+    memory = realloc(memory, size);
+    buffers += malloc_usable_size(memory) >= ENGINE_RECORD_MAX;
+    return memory;
+}
+
+static void *counted_malloc(size_t size, const char *file, int line)
+{
+    return counted_realloc(NULL, size, file, line);
+}
+
+static void counted_free(void *memory, const char *file, int line)
+{
+    (void)file, (void)line;
+    buffers -= malloc_usable_size(memory) >= ENGINE_RECORD_MAX;
+    free(memory);
+}
+
+/* The releases on both sides of the mend of CVE-2024-4741. */
+static const struct {
+    const char *name;
+    unsigned long version;
+    bool is_mended;
+} releases[] = {
+    { "3.0.0", 0x30000000, false }, { "3.0.13", 0x300000d0, false }, { "3.0.14", 0x300000e0, true },
+    { "3.1.5", 0x30100050, false }, { "3.1.6", 0x30100060, true },   { "3.2.1", 0x30200010, false },
+    { "3.2.2", 0x30200020, true },  { "3.3.0", 0x30300000, false },  { "3.3.1", 0x30300010, true },
+    { "3.4.0", 0x30400000, true },  { "4.0.0", 0x40000000, true },
+};
+
+START_TEST(only_a_mended_library_is_told_to_free_buffers)
+{
+    struct link links[CROWD];
+
+    pretended_version = releases[_i].version;
+    frees = 0;
+    struct engine_context *cluster = engine_cluster_new(&key_a, NULL);
+    const unsigned before = buffers;
+    for (unsigned i = 0; i < CROWD; i++) {
+        char byte;
+        link_open(&links[i], cluster);
+        ck_assert_int_eq(engine_write(links[i].one, "x", 1), 0);
+        ck_assert_int_eq(engine_read(links[i].other, &byte, 1), 1);
+    }
+    pretended_version = 0;
+    ck_assert_msg((frees > 0) == releases[_i].is_mended, "%s: %u calls", releases[_i].name, frees);
+    ck_assert_msg(buffers - before < 2 * CROWD, "%s: idle connections keep %u buffers",
+                  releases[_i].name, buffers - before); /* 4 for each link, if none were freed */
+    for (unsigned i = 0; i < CROWD; i++)
+        link_close(&links[i]);
+    engine_context_free(cluster);
 }
 END_TEST
 
@@ -691,11 +824,16 @@ int main(void)
     TCase *tcase = tcase_create("pairs");
     SRunner *runner = srunner_create(suite);
 
+    if (CRYPTO_set_mem_functions(counted_malloc, counted_realloc, counted_free) != 1)
+        return EXIT_FAILURE;
     tcase_add_checked_fixture(tcase, set_up, tear_down);
     tcase_set_timeout(tcase, 60);
     tcase_add_loop_test(tcase, all_bytes_arrive_in_order_over_narrow_sockets, 0, 3);
     if (test_stride() == 1)
         tcase_add_test(tcase, keys_are_renewed_before_they_wear_out);
+    tcase_add_loop_test(tcase, a_part_of_a_record_stays_with_its_connection, 0, 2);
+    tcase_add_loop_test(tcase, only_a_mended_library_is_told_to_free_buffers, 0,
+                        sizeof releases / sizeof releases[0]);
     tcase_add_loop_test(tcase, nodes_meet_if_they_share_a_key, 0,
                         sizeof meetings / sizeof meetings[0]);
     tcase_add_loop_test(tcase, who_was_dialled_does_nothing_before_it_reads, 0, 2);
