@@ -5,6 +5,7 @@
 tests/released/ has the data, and the script that writes it. The old program comes from released.py; where that has
 none, the upgrade is left out."""
 
+import collections
 import json
 import pathlib
 import shutil
@@ -21,6 +22,7 @@ from tool import answer
 
 ROOT = pathlib.Path(__file__).resolve().parents[2]
 RELEASES = sorted((ROOT / "tests" / "released").glob("*.tar.xz"))
+Expected = collections.namedtuple("Expected", "keys replies")
 
 
 def take_over(cluster, config, data):
@@ -37,12 +39,22 @@ def unpacked(release, cluster):
     folder = cluster.directory / "released"
     with tarfile.open(release) as archive:
         archive.extractall(folder, filter="data")
-    return folder, json.loads((folder / "expected.json").read_text())
+    replies = folder / "replies.json"  # of releases that have more than strings
+    return folder, Expected(json.loads((folder / "expected.json").read_text()),
+                            json.loads(replies.read_text()) if replies.exists() else [])
+
+
+def has_replies(node, expected):
+    with Resp(node.client_port) as client:
+        for command, reply in expected.replies:
+            got = client.ask(*command)
+            check(got == reply.encode("latin-1"), f"{command[:3]} answers {reply[:200]!r}: {got[:200]!r}")
 
 
 def has_all(node, expected):
+    has_replies(node, expected)
     with node.connect(patience(10)) as connection:
-        for key, (version, exptime, value) in expected.items():
+        for key, (version, exptime, value) in expected.keys.items():
             reply = connection.ask(b"getm %s\r\n" % key.encode())
             check(reply.value == value.encode("latin-1"), f"{key} has its value: {reply}")
             check(reply.version == version or version is None, f"{key} has its version: {reply}")
@@ -70,8 +82,9 @@ def directories_are_opened_in_place(build):
 
 
 def has_values(node, expected):
+    has_replies(node, expected)
     with node.connect() as connection:
-        for key, (_version, _exptime, value) in expected.items():
+        for key, (_version, _exptime, value) in expected.keys.items():
             reply = connection.ask(b"get %s\r\n" % key.encode())
             check(reply.value == value.encode("latin-1"), f"{key} has its value: {reply}")
 
