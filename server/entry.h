@@ -53,12 +53,14 @@ enum entry_kind {
 #define ENTRY_CLUSTER_ID_SIZE 16
 #define ENTRY_HASH_KEY_SIZE 16
 #define CLUSTER_IDENTITY_SIZE (ENTRY_CLUSTER_ID_SIZE + ENTRY_HASH_KEY_SIZE + 8)
-/* Feature levels: that of a new cluster; the first that allows KV_CALL in the log; the first that
- * allows databases other than 0; and the highest that this program supports. */
-#define ENTRY_FEATURE_LEVEL 2
-#define ENTRY_LEVEL_CALLS 3
-#define ENTRY_LEVEL_DATABASES 4
-#define ENTRY_LEVEL_KNOWN 4
+/* Feature levels (server/node/members/feature_level.h). */
+#define ENTRY_FEATURE_LEVEL 2   /* of a new cluster */
+#define ENTRY_LEVEL_CALLS 3     /* KV_CALL in the log */
+#define ENTRY_LEVEL_DATABASES 4 /* databases other than 0, collections, Pub/Sub, users */
+#define ENTRY_LEVEL_0_3 5       /* no node is older than release 0.3.0 */
+/* The highest that the previous release knows, and that this one knows. */
+#define ENTRY_LEVEL_PREVIOUS ENTRY_LEVEL_DATABASES
+#define ENTRY_LEVEL_KNOWN ENTRY_LEVEL_0_3
 
 struct cluster_identity {
     uint8_t cluster_id[ENTRY_CLUSTER_ID_SIZE];

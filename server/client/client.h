@@ -206,9 +206,9 @@ void client_begin_wait(struct client *client);
 /* Whether the connection is closed, so that no answer arrives. */
 bool client_is_gone(const struct client *client);
 /* For answers in pieces: pass them to this listener, then call client_complete(), or
- * client_answer() for the current request, with a NULL reply. `is_old`: as in the request. Values
+ * client_answer() for the current request, with a NULL reply. Values
  * must stay valid until then. */
-struct kv_listener client_listener(struct client *client, bool is_old);
+struct kv_listener client_listener(struct client *client);
 
 /* Logs that a command of this client was refused with `error`, once for each command
  * (redis/refusals.c). */

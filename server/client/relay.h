@@ -14,21 +14,7 @@
  *
  * A request for an index has the term of the asking node at offset 16, in 8 bytes; 0: unknown.
  * Numbers are little-endian. Answers come in the order of the requests. The last piece of each
- * answer is RELAY_END or an error.
- *
- * Nodes of release 6af2eca send requests about one key in an older form, and expect a single piece
- * as the answer. Writes to such nodes use this form too. Otherwise those nodes would log them as
- * KV_CALL commands.
- *
- *     4      1    0: set, 1: cas, 2: delete,      0      1    2
- *                 3: get, 4: getm                 1      1    enum reply_type
- *     6      2    size of the key                 3      1    type of the request, for errors
- *     8      4    size of the value               8      8    version
- *     16     8    expected version                16     8    ttl, ms; 0: none
- *     24     8    ttl, ms; 0: none                24     …    value
- *     32     …    key, value
- *
- * Those nodes refuse requests that use one of the reserved fields. */
+ * answer is RELAY_END or an error. */
 #pragma once
 
 #include "kv/call.h"
@@ -37,16 +23,16 @@
 #define RELAY_REQUEST_SIZE 32
 #define RELAY_PIECE_SIZE 24
 
-/* An encoded request: make it, then write its `size` bytes. `for_old`: for a node of release
- * 6af2eca. */
+/* An encoded request: make it, then write its `size` bytes. */
 struct relay_request {
     uint8_t type;
     bool may_be_held;
     uint32_t rights;
-    struct kv_command body; /* KV_CALL or an older command */
+    uint64_t term;              /* of a request for an index */
+    const struct kv_call *call; /* of any other; borrowed */
     size_t size;
 };
-struct relay_request relay_make_request(const struct request *request, bool for_old);
+struct relay_request relay_make_request(const struct request *request);
 void relay_encode_request(const struct relay_request *request, uint8_t *bytes);
 
 enum relay_status { RELAY_NEED_MORE, RELAY_WHOLE, RELAY_BROKEN };
@@ -58,11 +44,7 @@ enum relay_status relay_decode_request(const uint8_t *bytes, size_t size, struct
 enum relay_kind {
     RELAY_PIECE, /* `answer`; more pieces follow */
     RELAY_END,   /* no more pieces */
-    /* The whole answer is `reply`: an error, or the answer about a key for a node of release
-     * 6af2eca. */
-    RELAY_REPLY,
-    /* The whole answer is `answer`. Nodes of release 6af2eca send it as a RELAY_REPLY. */
-    RELAY_LAST,
+    RELAY_REPLY, /* the whole answer is `reply`, an error */
 };
 
 struct relay_piece {

@@ -198,8 +198,7 @@ static bool fits(const struct client *client, const struct kv_answer *answer)
 }
 
 /* Collects all pieces of an answer before it is sent. A reply of the text protocol begins with
- * facts that may come last, and nodes of release 6af2eca get the answer about a key in one
- * piece. */
+ * facts that may come last. */
 static void collect(void *context, const struct kv_answer *answer)
 {
     struct client *client = context;
@@ -223,11 +222,11 @@ static void tell(void *context, const struct kv_answer *answer)
         session_tell(client, answer);
 }
 
-struct kv_listener client_listener(struct client *client, bool is_old)
+struct kv_listener client_listener(struct client *client)
 {
     bool is_text = client->session == NULL && !client_is_stream(client);
 
-    return (struct kv_listener){ .tell = is_old || is_text ? collect : tell, .context = client };
+    return (struct kv_listener){ .tell = is_text ? collect : tell, .context = client };
 }
 
 void client_answer(struct client *client, const struct request *request, const struct reply *reply)

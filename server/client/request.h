@@ -44,7 +44,7 @@ struct request {
     bool noreply;
     /* The client gets no reply, so the request waits while the node is busy, and is not refused. */
     bool may_be_held;
-    bool is_old; /* from a node of release 6af2eca, which needs the old form of answer (relay.h) */
+
     /* A read whose answer says what this node has applied, so no other one may answer it. */
     bool is_for_this_node;
     struct kv_call call; /* its arguments are valid only during on_request() */
@@ -100,7 +100,6 @@ enum reply_type {
 struct reply {
     enum reply_type type;
     enum reply_error error;
-    bool is_of_delete; /* REPLY_NOT_FOUND */
     uint64_t version;
     uint64_t ttl_ms; /* the remaining time; 0: never expires */
     const struct kv_answer *value;

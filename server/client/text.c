@@ -595,8 +595,7 @@ struct reply text_reply_of(const struct kv_answer *pieces)
                                .text = "the rights of this user have changed meanwhile" };
     reply.type = REPLY_ERROR;
     reply.error = REPLY_NOT_FOUND;
-    reply.is_of_delete = pieces->type == KV_ANSWER_NUMBER;
-    if (reply.is_of_delete && reply.version > 0)
+    if (pieces->type == KV_ANSWER_NUMBER && reply.version > 0)
         reply.type = REPLY_DELETED;
     else if (pieces->type == KV_ANSWER_ERROR && reply.version > 0)
         reply.error = REPLY_VERSION_DIFFERS;

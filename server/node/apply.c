@@ -168,7 +168,7 @@ static void apply_command(struct node *node, const struct kv_command *command,
             node_answer_script(node, ops, op);
         return;
     }
-    listener = client_listener(op->client, op->is_old);
+    listener = client_listener(op->client);
     kv_apply(node->kv, command, op->noreply ? NULL : &listener);
     node_complete_streamed(node, op);
 }

@@ -116,7 +116,7 @@
  *     32     8     number, and the boot numbers of both nodes added (mod 2^64)
  *     40     8     position; in the last frame of answers: see streams.h, else 0
  *     48     8     answers: 0, in the last frame the number of requests processed; requests: the
- *                  term in which the stream was opened, 0 to and from nodes of release 6af2eca
+ *                  term in which the stream was opened
  *     56     1     answers
  *     57     7     0
  *     64     …     0 to 65536 bytes: requests, or answers; none: the last frame
@@ -133,7 +133,7 @@
  *     120    16    version, padded with 0; the last byte is 0
  *     136
  *
- *     32           audience (19; audience.h); not to nodes of release 6af2eca
+ *     32           audience (19; audience.h)
  *     32     8     number of the question
  *     40     4     count of channels, not 0
  *     44     1     answer
@@ -181,7 +181,7 @@
  *
  * Versions. Hello and refusal keep this layout for ever, so that any two programs can at least tell
  * each other why they disconnect. All other types follow the highest protocol version that both
- * know. A leader sends the clock only to nodes whose hello has PEER_FEATURE_0_2. */
+ * know. */
 #pragma once
 
 #include <stddef.h>
@@ -207,11 +207,11 @@
 #define FRAME_PROTOCOL_MAX 2
 /* Each release adds one bit, and works with nodes of the previous release, whose bits it
  * requires. */
-#define PEER_FEATURES_0_1 0x7f7u
-#define PEER_FEATURE_0_2 0x800u
+#define PEER_FEATURES_0_2 0xff7u
+#define PEER_FEATURE_0_3 0x2000u
 /* The sender has a cluster key, and speaks TLS after the hello. */
 #define PEER_FEATURE_TLS 0x1000u
-#define FRAME_FEATURES (PEER_FEATURES_0_1 | PEER_FEATURE_0_2)
+#define FRAME_FEATURES (PEER_FEATURES_0_2 | PEER_FEATURE_0_3)
 /* The protocol version in a refusal to a node without these bits: it can show no other reason. */
 #define FRAME_PROTOCOL_OF_RELEASES 3
 

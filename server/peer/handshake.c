@@ -60,7 +60,7 @@ static enum frame_reason judge_cluster(const struct peers_options *options, uint
 
 bool handshake_is_too_old(const struct peers_options *options, const struct frame_hello *hello)
 {
-    const uint64_t needed = options->refuses_older ? FRAME_FEATURES : PEER_FEATURES_0_1;
+    const uint64_t needed = options->refuses_older ? FRAME_FEATURES : PEER_FEATURES_0_2;
 
     return hello->protocol_min <= FRAME_PROTOCOL_MAX && hello->protocol_max >= FRAME_PROTOCOL_MIN &&
            (hello->features & needed) != needed;
@@ -184,20 +184,15 @@ void handshake_explain(enum frame_reason reason, const struct peers_options *opt
     assert(reason > FRAME_ACCEPTED);
     assert(reason < FRAME_REASON_END);
     const bool is_too_old = reason == FRAME_WRONG_PROTOCOL && handshake_is_too_old(options, body);
-    if (is_too_old && (body->features & PEER_FEATURES_0_1) == PEER_FEATURES_0_1)
+    if (is_too_old && (body->features & PEER_FEATURES_0_2) == PEER_FEATURES_0_2)
         snprintf(text, size,
-                 "its version is too old: the cluster has databases, which it does not know. Start "
-                 "node %" PRIu32 " with the version of the others",
+                 "its version is too old: the cluster has a feature level that it does not know. "
+                 "Start node %" PRIu32 " with the version of the others",
                  hello->from);
     else if (is_too_old)
         snprintf(text, size,
-                 "its version is too old for this one: upgrade it to the last build of 0.1.0 "
-                 "first, or stop all nodes and start them with this version");
-    else if (reason == FRAME_NEEDS_TLS && (body->features & PEER_FEATURE_0_2) == 0)
-        snprintf(text, size,
-                 "its version is too old for encrypted links: start node %" PRIu32
-                 " with the version of the others, or set PeerTls to \"allow\"",
-                 hello->from);
+                 "its version is too old for this one: upgrade it to 0.2.0 first, "
+                 "or stop all nodes and start them with this version");
     else if (reason == FRAME_WRONG_GROUP)
         snprintf(text, size, "it belongs to Raft group %" PRIu32 ", this node knows only group %d",
                  hello->group, FRAME_GROUP);

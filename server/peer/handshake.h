@@ -13,8 +13,8 @@
  *
  * If both hellos say that their node has a cluster key (PEER_FEATURE_TLS), TLS begins after them on
  * the same connection, and both hellos are said again inside. Only those count, since anyone may
- * have said or changed the first ones. So nodes with a key, nodes without one, and nodes of the
- * previous release can be in one cluster, until peers_set_tls() ends that. */
+ * have said or changed the first ones. So nodes with a key and nodes without one
+ * can be in one cluster, until peers_set_tls() ends that. */
 #pragma once
 
 #include "server/peer/frame.h"

@@ -295,30 +295,16 @@ static void queue_piecewise(struct peers *peers, struct link *link,
     link->pieces_out = (struct piecewise){ 0 };
 }
 
-/* The message in the form that the peer's version knows. */
-static const struct raft_message *adapt(const struct peer *peer, const struct raft_message *message,
-                                        struct raft_message *adapted)
-{
-    if (message->type != RAFT_APPEND || message->append.clock_ms == 0 ||
-        (peer->features & PEER_FEATURE_0_2) != 0)
-        return message;
-    *adapted = *message;
-    adapted->append.clock_ms = 0;
-    return adapted;
-}
-
 void peers_send(struct peers *peers, const struct raft_message *message,
                 const struct entry *entries)
 {
     uint32_t entry_count = message->type == RAFT_APPEND ? message->append.entry_count : 0;
     size_t entries_size = 0;
-    struct raft_message adapted;
 
     assert(message->from == peers->options.id);
     if (!peers_is_up(peers, message->to))
         return;
     struct peer *peer = peers_find(peers, message->to);
-    message = adapt(peer, message, &adapted);
     if (entry_count == 1 && pieces_have_gone(peer->link, entries)) {
         queue_piecewise(peers, peer->link, message, entries);
         return;
@@ -406,7 +392,7 @@ bool peers_is_older(const struct peers *peers, uint32_t id)
 {
     const struct peer *peer = peers_find_up(peers, id);
 
-    return peer != NULL && (peer->features & PEER_FEATURE_0_2) == 0;
+    return peer != NULL && (peer->features & PEER_FEATURE_0_3) == 0;
 }
 
 bool peers_have_older(const struct peers *peers)
@@ -414,7 +400,7 @@ bool peers_have_older(const struct peers *peers)
     for (int i = 0; i < PEERS_PLACES; i++) {
         const struct peer *peer = &peers->peers[i];
         if (peer->kind != PEER_NONE && peer->features != 0 &&
-            (peer->features & PEER_FEATURE_0_2) == 0)
+            (peer->features & PEER_FEATURE_0_3) == 0)
             return true;
     }
     return false;

@@ -167,8 +167,7 @@ size_t peers_stream_room(const struct peers *peers, uint32_t id);
 /* Queues a piece; its bytes are copied. It must fit in that room, except for the last frame, which
  * always fits. */
 void peers_send_stream(struct peers *peers, uint32_t id, const struct peer_stream *stream);
-/* Queues a message about a client that waits; its bytes are copied. It must fit in that room, too.
- * Only for nodes of this release. */
+/* Queues a message about a client that waits; its bytes are copied. It must fit in that room, too. */
 void peers_send_wait(struct peers *peers, uint32_t id, const struct peer_wait *wait);
 /* The number on the wire of a stream to or from node `id`, which may be this node: the same for both
  * processes, and never used again in that direction. */
@@ -245,8 +244,7 @@ void peers_send_report(struct peers *peers, uint32_t id, const struct peer_repor
 /* Sends a summary of this node's state to node `id`. Dropped silently while the link is down. */
 void peers_send_summary(struct peers *peers, uint32_t id, const struct peer_summary *summary);
 
-/* Sends a question about subscribers, or an answer; the bytes are copied. Not to nodes of the
- * previous release, which do not know it. Dropped silently while the link is down. */
+/* Sends a question about subscribers, or an answer; the bytes are copied. Dropped silently while the link is down. */
 void peers_send_audience(struct peers *peers, uint32_t id, const struct peer_audience *audience);
 
 /* -- Large entries (piece.h) ------------------------------------------------------------------- */

@@ -17,7 +17,7 @@ struct peer_stream {
     uint64_t position; /* of the first byte, in this direction; see also streams.h */
     union {
         uint64_t taken; /* in the last frame of answers: how many requests were processed */
-        uint64_t term;  /* of requests: in which the stream was opened; 0 to release 6af2eca */
+        uint64_t term;  /* of requests: in which the stream was opened */
     };
     bool answers;         /* from the leader; otherwise requests to it */
     uint32_t size;        /* 0: the last frame */

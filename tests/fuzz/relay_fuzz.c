@@ -75,13 +75,11 @@ size_t fuzz_input(uint64_t *state, uint8_t *bytes)
     for (size_t i = 0; i < size; i++)
         bytes[i] = fuzz_random(state) % 4 == 0 ? (uint8_t)fuzz_random(state) : 0;
     if (size > 1 + RELAY_REQUEST_SIZE && bytes[0] % 2 == 0) {
-        uint32_t key = (uint32_t)(fuzz_random(state) % 16), value = (uint32_t)(size % 99);
-        store_u32(bytes + 1, RELAY_REQUEST_SIZE + key + value);
-        bytes[5] = (uint8_t)(fuzz_random(state) % (20));
-        store_u16(bytes + 6, 0);
-        store_u16(bytes + 7, (uint16_t)key);
-        store_u32(bytes + 9, value);
-        store_u32(bytes + 13, 0);
+        uint32_t call_size = (uint32_t)(size % 99);
+        memset(bytes + 1, 0, RELAY_REQUEST_SIZE);
+        store_u32(bytes + 1, RELAY_REQUEST_SIZE + call_size);
+        bytes[5] = (uint8_t)(14 + fuzz_random(state) % 6);
+        store_u32(bytes + 9, call_size);
     } else if (size > 1 + RELAY_PIECE_SIZE) {
         bytes[1] %= RELAY_REPLY + 2;
         bytes[2] %= 10;

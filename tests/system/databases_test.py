@@ -1,11 +1,7 @@
 #!/usr/bin/env python3
-"""Databases: chosen by a connection at any node, kept over restarts and in snapshots, and refused by name until all
-nodes know them."""
-
-import shutil
+"""Databases: chosen by a connection at any node, and kept over restarts and in snapshots."""
 
 from cluster import CALM, Cluster, check, eventually, run
-from released import build_released
 from resp import Refused, Resp, serves
 from tool import answer, call
 
@@ -105,38 +101,5 @@ def the_command_line_sees_the_one_that_is_named(build):
             check(call(cluster, *words).returncode == 64, f"not possible: {words}")
 
 
-def they_wait_for_the_last_old_node(build):
-    released = build_released()
-    if released is None:
-        print("  left out: the released commit is not in this copy of the repository")
-        return
-    with Cluster(build, 3, CALM) as cluster:
-        old = cluster.nodes[0]
-        old.build = released
-        cluster.start()
-        with Resp(cluster.nodes[1].client_port) as client:
-            for command in ("SELECT", 1), ("HSET", "h", "field", "value"), ("SMEMBERS", "s"):
-                check("new version on all nodes" in refusal(client, *command), f"refused by name: {command}")
-            client.value("SELECT", 0)
-            client.value("SET", "k", "v")
-            client.value("FLUSHALL")
-        old.stop()
-        old.build = None
-        old.start()
-        have_databases(cluster)
-        with Resp(cluster.nodes[1].client_port) as client:
-            check(client.value("HSET", "h", "field", "value") == 1, "so can hashes")
-        old.stop()
-        old.build = released
-        old.start()
-        eventually("the old program refuses the log",
-                   lambda: old.grep("the cluster's feature level is above this version's: upgrade"))
-        old.exit_code()
-        shutil.rmtree(old.data())
-        old.start()
-        eventually("without a log, it is refused by name",
-                   lambda: any(node.grep("its version is too old: the cluster has databases") for node in cluster.nodes))
-
-
 if __name__ == "__main__":
-    run(a_follower_serves_them, the_command_line_sees_the_one_that_is_named, they_wait_for_the_last_old_node, seconds=60)
+    run(a_follower_serves_them, the_command_line_sees_the_one_that_is_named, seconds=60)

@@ -197,7 +197,7 @@ static void link_up(void)
     struct peers_member node = { .id = 1 };
     struct frame_hello hello = { .protocol_min = FRAME_PROTOCOL_MIN,
                                  .protocol_max = FRAME_PROTOCOL_MAX,
-                                 .features = PEER_FEATURES_0_1,
+                                 .features = PEER_FEATURES_0_2,
                                  .incarnation = 77,
                                  .boot = 5,
                                  .cluster = "raftkv" };

@@ -7,7 +7,7 @@ import shutil
 import subprocess
 
 ROOT = pathlib.Path(__file__).resolve().parents[2]
-COMMIT = "6af2eca"
+COMMIT = "f360374"
 
 
 def build_released():
@@ -32,7 +32,8 @@ def _build():
                              check=True).stdout
     subprocess.run(["tar", "x", "-C", str(folder)], input=archive, check=True)
     # How fast it is does not matter, but how soon it is there.
-    for command in (["meson", "setup", "build", "-Dwerror=false", "-Doptimization=0", "-Ddebug=false"],
+    for command in (["meson", "setup", "build", "-Dwerror=false", "-Dtests=false", "-Doptimization=0",
+                     "-Ddebug=false"],
                     ["ninja", "-C", "build", "server/raftkv-server"]):
         subprocess.run(command, cwd=folder, stdout=subprocess.DEVNULL, check=True)
     return folder / "build"

@@ -150,27 +150,6 @@ def a_cluster_is_upgraded_node_by_node(build):
     upgrade(build, released, leader_first=False)  # then an old leader has new followers
 
 
-def an_old_leader_sets_the_clock(build):
-    """One that has just started counts from its newest entry, and says in no heartbeat what time it is."""
-    released = build_released()
-    if released is None:
-        print("  left out: the released commit is not in this copy of the repository")
-        return
-    with Cluster(build, 3, CALM) as cluster:
-        old, leader, follower = cluster.nodes
-        old.build = released
-        cluster.start()
-        hand_over(cluster, leader)
-        began = int(leader.status()["uptime_ms"])
-        eventually("time passes, and nothing is written", lambda: int(leader.status()["uptime_ms"]) > began + 3000)
-        old.stop()
-        old.start()
-        hand_over(cluster, old)
-        check(cluster.client().set("k", b"v", exptime=2).is_("OK"), "a key that lives for a shorter time")
-        with Resp(follower.client_port) as client:
-            check(client.value("GET", "k") == b"v", "it is there for the followers too")
-
-
 def ask_for_a_key(node, key):
     """All that the text protocol can ask about one, by a node that may have to pass it on."""
     with node.connect(patience(10)) as connection:
@@ -208,8 +187,40 @@ def each_release_passes_requests_on_to_the_other(build):
             ask_for_a_key(follower, "k")
         with Resp(new.client_port) as client:
             check(client.value("PUBSUB", "NUMSUB", "x") == [b"x", 0], "subscribers are counted")
-        ask_for_a_key(old, "k")  # what was sent to it before has been read then
-        check(old.status()["peers_bad_frames"] == "0", "a node of the old release is not asked for them")
+        check(old.status()["peers_bad_frames"] == "0", "a node of the old release is sent only what it knows")
+
+
+def the_feature_level_waits_for_the_last_old_node(build):
+    released = build_released()
+    if released is None:
+        print("  left out: the released commit is not in this copy of the repository")
+        return
+    with Cluster(build, 3, CALM) as cluster:
+        old, leader, _ = cluster.nodes
+        old.build = released
+        cluster.start()
+        hand_over(cluster, leader)
+        with Resp(old.client_port) as client:
+            check(client.value("HSET", "h", "field", "value") == 1, "all that the old release knows can be used")
+        cluster.agree()
+        check(not leader.grep('feature level" level=5'), "the level stays")
+        old.stop()
+        old.build = None
+        old.start()
+        eventually("the level is raised", lambda: any(node.grep('feature level" level=5') for node in cluster.nodes))
+        check(cluster.client().set("k", b"v").is_("OK"), "a write behind that entry")
+        cluster.agree()
+        old.stop()
+        old.build = released
+        old.start()
+        eventually("the old program refuses the log",
+                   lambda: old.grep("the cluster's feature level is above this version's: upgrade"))
+        old.exit_code()
+        shutil.rmtree(old.data())
+        old.start()
+        eventually("without a log, it is refused by name",
+                   lambda: any(node.grep("its version is too old: the cluster has a feature level")
+                               for node in cluster.nodes))
 
 
 def has_old_records(node):
@@ -308,6 +319,7 @@ def an_old_node_follows_one_that_moves(build):
 
 
 run(directories_are_opened_in_place, a_log_without_a_snapshot_is_opened, a_backup_is_restored,
-    a_new_cluster_begins_with_what_one_node_has, a_cluster_is_upgraded_node_by_node, an_old_leader_sets_the_clock,
-    each_release_passes_requests_on_to_the_other, a_node_goes_back_to_the_old_program,
+    a_new_cluster_begins_with_what_one_node_has, a_cluster_is_upgraded_node_by_node,
+    each_release_passes_requests_on_to_the_other, the_feature_level_waits_for_the_last_old_node,
+    a_node_goes_back_to_the_old_program,
     an_old_node_follows_one_that_moves, seconds=200)

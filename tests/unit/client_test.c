@@ -80,7 +80,7 @@ static uint8_t big_value[4 * MIB];
 /* What the store would say of the key: false if the request is not about one. */
 static bool answer_call(struct world *world, struct client *client, const struct pending *asked)
 {
-    const struct kv_listener listener = client_listener(client, false);
+    const struct kv_listener listener = client_listener(client);
     struct kv_answer answer = { .type = KV_ANSWER_OK };
 
     if (asked->type != REQUEST_CALL)

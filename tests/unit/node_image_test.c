@@ -499,7 +499,7 @@ static const struct {
     { 2, 2, 1, 0, NULL },
     { 2, 2, 3, 0, "after its end" },
     { 2, 2, UINT64_MAX, 0, "after its end" },
-    { 2, 5, 2, 0, "feature level is 5, and this version knows 4: upgrade" },
+    { 2, 6, 2, 0, "feature level is 6, and this version knows 5: upgrade" },
     { 1, 2, 2, 0, "of version 1, which was never released" },
     { 1, 2, 2, 90, "of version 1, which was never released" },
     { 3, 2, 2, 0, "newer version" },

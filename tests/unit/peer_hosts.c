@@ -369,7 +369,7 @@ struct frame_hello good_hello(uint64_t incarnation, uint64_t boot)
 {
     struct frame_hello hello = { .protocol_min = FRAME_PROTOCOL_MIN,
                                  .protocol_max = FRAME_PROTOCOL_MAX,
-                                 .features = PEER_FEATURES_0_1,
+                                 .features = PEER_FEATURES_0_2,
                                  .incarnation = incarnation,
                                  .boot = boot,
                                  .cluster = "raftkv" };

@@ -574,29 +574,6 @@ START_TEST(an_address_goes_to_a_node_that_is_linked)
 }
 END_TEST
 
-START_TEST(the_release_before_this_one_is_not_told_the_time)
-{
-    struct raft_message heartbeat = {
-        .type = RAFT_APPEND, .from = 2, .to = 1, .term = 3, .append.clock_ms = 77
-    };
-    size_t heartbeat_size = FRAME_APPEND_SIZE + (_i == 0 ? 0 : FRAME_CLOCK_SIZE);
-    set_cluster(2);
-    struct frame_hello hello = good_hello(1, 1);
-    struct host *two = start_host(2);
-    struct raw raw = raw_dial(two);
-
-    hello.features = PEER_FEATURES_0_1 | (_i == 0 ? 0 : PEER_FEATURE_0_2);
-    raw_hello(&raw, 1, 2, hello);
-    RUN_UNTIL(raw_has(&raw, FRAME_HELLO_SIZE) && two->is_up[1]);
-    raw.size = 0;
-    peers_send(two->peers, &heartbeat, NULL);
-    RUN_UNTIL(raw_has(&raw, heartbeat_size));
-    ck_assert_uint_eq(raw_frame(&raw).size, heartbeat_size);
-    ck_assert_uint_eq(raw_frame(&raw).message.append.clock_ms, _i == 0 ? 0 : 77);
-    close(raw.fd);
-}
-END_TEST
-
 START_TEST(what_is_sent_to_nobody_is_dropped)
 {
     set_cluster(2);
@@ -695,7 +672,7 @@ START_TEST(a_release_before_the_last_one_is_refused_by_name)
     struct raw raw = raw_dial(two);
     struct frame_hello hello = good_hello(1, 1);
 
-    hello.features &= ~0x400u;
+    hello.features &= ~0x800u;
     raw_hello(&raw, 1, 2, hello);
     RUN_UNTIL(raw_ended(&raw));
     ck_assert_int_eq(raw_frame(&raw).refusal.reason, FRAME_WRONG_PROTOCOL);
@@ -1937,7 +1914,6 @@ int main(void)
     tcase_add_test(tcase, memory_of_a_peak_is_given_back);
     tcase_add_test(tcase, a_peer_that_does_not_read_fills_its_queue_and_no_more);
     tcase_add_test(tcase, an_address_goes_to_a_node_that_is_linked);
-    tcase_add_loop_test(tcase, the_release_before_this_one_is_not_told_the_time, 0, 2);
     tcase_add_test(tcase, what_is_sent_to_nobody_is_dropped);
 
     tcase_add_loop_test(tcase, who_may_not_be_linked_with_is_refused_by_name, 0, COUNT(hello_rows));

@@ -130,24 +130,6 @@ START_TEST(a_stranger_gets_nothing_but_a_hello)
 }
 END_TEST
 
-/* It would not start with a ClusterKeyFile in its server.json. */
-START_TEST(a_release_without_tls_is_to_be_upgraded)
-{
-    set_cluster(2);
-    struct host *two = start_mode(2, REQUIRES);
-    struct raw raw = raw_dial(two);
-    struct frame_hello hello = good_hello(1001, 5);
-
-    hello.features = PEER_FEATURES_0_1;
-    raw_hello(&raw, 1, 2, hello);
-    RUN_UNTIL(raw_ended(&raw));
-    ck_assert_int_eq(raw_frame(&raw).refusal.reason, FRAME_NEEDS_TLS);
-    ck_assert_msg(has_note(two, "start node 1 with the version of the others"), "%s",
-                  two->notes[0]);
-    close(raw.fd);
-}
-END_TEST
-
 /* Links without TLS are made anew when both nodes have the key, and stay when it is required then. */
 START_TEST(it_can_be_required_while_all_goes_on)
 {
@@ -194,7 +176,6 @@ int main(void)
     tcase_add_test(tcase, entries_and_messages_arrive_whole);
     tcase_add_test(tcase, both_may_dial_at_once);
     tcase_add_loop_test(tcase, a_stranger_gets_nothing_but_a_hello, 0, 2);
-    tcase_add_test(tcase, a_release_without_tls_is_to_be_upgraded);
     tcase_add_test(tcase, it_can_be_required_while_all_goes_on);
     suite_add_tcase(suite, tcase);
 

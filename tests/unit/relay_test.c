@@ -33,24 +33,20 @@ static const uint8_t *exactly(const uint8_t *bytes, size_t size)
 #define TWO(a, b) \
     .count = 2, .arguments_size = 8 + sizeof(a) - 1 + sizeof(b) - 1, .pair = { VALUE(a), VALUE(b) }
 
-/* `old`: the type that nodes of release 6af2eca know it by. */
-static const struct {
-    struct request request;
-    uint8_t old;
-} requests[] = {
-    { { .call = { KV_CALL_SET, KV_AT_FROM_NOW, 99, { INT64_MAX }, TWO("k", "a value") } }, 0 },
-    { { .call = { KV_CALL_SET, TWO("", "") } }, 0 },
-    { { .noreply = true, .call = { KV_CALL_SET, TWO("\0\r\n \xff", "\0") } }, 0 },
-    { { .call = { KV_CALL_SET_VERSION, .numbers = { 0, 0x1122334455667788 }, TWO("k", "v") } }, 1 },
-    { { .may_be_held = true, .call = { KV_CALL_DELETE, ONE("k") } }, 2 },
-    { { .rights = 77, .call = { KV_CALL_GET, ONE("k") } }, 15 },
-    { { .call = { KV_CALL_SET, KV_IF_ABSENT, 99, TWO("k", "v") } }, 15 },
-    { { .call = { KV_CALL_DELETE, TWO("k", "l") } }, 15 },
-    { { .call = { KV_CALL_ADD, .numbers = { -7 }, ONE("key") } }, 15 },
-    { { .call = { KV_CALL_GET, ONE("k") } }, 15 },
-    { { .type = REQUEST_SCRIPT, .call = { (enum kv_opcode)1024, ONE("return 1") } }, 18 },
-    { { .type = REQUEST_INDEX, .term = 7 }, 17 },
-    { { .type = REQUEST_INDEX }, 17 },
+static const struct request requests[] = {
+    { .call = { KV_CALL_SET, KV_AT_FROM_NOW, 99, { INT64_MAX }, TWO("k", "a value") } },
+    { .call = { KV_CALL_SET, TWO("", "") } },
+    { .noreply = true, .call = { KV_CALL_SET, TWO("\0\r\n \xff", "\0") } },
+    { .call = { KV_CALL_SET_VERSION, .numbers = { 0, 0x1122334455667788 }, TWO("k", "v") } },
+    { .may_be_held = true, .call = { KV_CALL_DELETE, ONE("k") } },
+    { .rights = 77, .call = { KV_CALL_GET, ONE("k") } },
+    { .call = { KV_CALL_SET, KV_IF_ABSENT, 99, TWO("k", "v") } },
+    { .call = { KV_CALL_DELETE, TWO("k", "l") } },
+    { .call = { KV_CALL_ADD, .numbers = { -7 }, ONE("key") } },
+    { .call = { KV_CALL_GET, ONE("k") } },
+    { .type = REQUEST_SCRIPT, .call = { (enum kv_opcode)1024, ONE("return 1") } },
+    { .type = REQUEST_INDEX, .term = 7 },
+    { .type = REQUEST_INDEX },
 };
 #define REQUEST_COUNT ((int)(sizeof requests / sizeof requests[0]))
 
@@ -76,20 +72,20 @@ static void check_same(const struct request *got, const struct request *expected
     }
 }
 
-static size_t encode(int i, bool for_old, uint8_t *bytes)
+static size_t encode(int i, uint8_t *bytes)
 {
-    const struct relay_request made = relay_make_request(&requests[i].request, for_old);
+    const struct relay_request made = relay_make_request(&requests[i]);
 
     relay_encode_request(&made, bytes);
     return made.size;
 }
 
 /* Each cut short says how much is missing, and never more than there is. */
-static void check_arrives(int i, bool for_old)
+START_TEST(a_request_arrives_wherever_it_is_cut)
 {
     uint8_t bytes[BYTES_MAX];
     struct request got;
-    size_t needed, size = encode(i, for_old, bytes);
+    size_t needed, size = encode(_i, bytes);
 
     memset(bytes + size, 0x5a, 8); /* the next one */
     for (size_t cut = 0; cut < size; cut++) {
@@ -103,15 +99,8 @@ static void check_arrives(int i, bool for_old)
             relay_decode_request(exactly(bytes, size + more), size + more, &got, &needed),
             RELAY_WHOLE);
         ck_assert_uint_eq(needed, size);
-        check_same(&got, &requests[i].request);
-        ck_assert_int_eq(got.is_old, bytes[4] <= 4);
+        check_same(&got, &requests[_i]);
     }
-}
-
-START_TEST(a_request_arrives_wherever_it_is_cut)
-{
-    check_arrives(_i, false);
-    check_arrives(_i, true);
 }
 END_TEST
 
@@ -127,58 +116,13 @@ START_TEST(the_longest_value_arrives)
         struct request request = { .call = { .opcode = KV_CALL_SET } };
         kv_call_add(&request.call, (const uint8_t *)"k", 1);
         kv_call_add(&request.call, value, KV_VALUE_SIZE_MAX + more);
-        const struct relay_request made = relay_make_request(&request, false);
+        const struct relay_request made = relay_make_request(&request);
         relay_encode_request(&made, bytes);
         ck_assert_int_eq(relay_decode_request(bytes, made.size, &got, &needed),
                          more == 0 ? RELAY_WHOLE : RELAY_BROKEN);
     }
     free(value);
     free(bytes);
-}
-END_TEST
-
-START_TEST(a_node_of_the_last_release_is_asked_as_it_asks)
-{
-    uint8_t bytes[BYTES_MAX];
-
-    (void)encode(_i, true, bytes);
-    ck_assert_uint_eq(bytes[4], requests[_i].old);
-    (void)encode(_i, false, bytes);
-    ck_assert_uint_ge(bytes[4], 15);
-}
-END_TEST
-
-/* As release 6af2eca has written them: set, cas, delete, get and getm. */
-static const struct {
-    uint8_t bytes[RELAY_REQUEST_SIZE + 2];
-    uint8_t size;
-    struct request request;
-} old_requests[] = {
-    { { 34, [6] = 1, [8] = 1, [24] = 5, [32] = 'k', 'v' },
-      34,
-      { .call = { KV_CALL_SET, KV_AT_FROM_NOW, .numbers = { 5 }, TWO("k", "v") } } },
-    { { 34, [4] = 1, 2, 1, [8] = 1, [16] = 9, [32] = 'k', 'v' },
-      34,
-      { .may_be_held = true,
-        .call = { KV_CALL_SET_VERSION, .numbers = { 0, 9 }, TWO("k", "v") } } },
-    { { 34, [4] = 1, [6] = 1, [8] = 1, [23] = 0x80, [32] = 'k', 'v' },
-      34,
-      { .call = { KV_CALL_SET_VERSION, .numbers = { 0, KV_VERSION_MAX }, TWO("k", "v") } } },
-    { { 33, [4] = 2, [6] = 1, [32] = 'k' }, 33, { .call = { KV_CALL_DELETE, ONE("k") } } },
-    { { 33, [4] = 3, [6] = 1, [32] = 'k' }, 33, { .call = { KV_CALL_GET, ONE("k") } } },
-    { { 33, [4] = 4, [6] = 1, [32] = 'k' }, 33, { .call = { KV_CALL_GET_VERSION, ONE("k") } } },
-};
-
-START_TEST(what_the_last_release_asks_is_a_call)
-{
-    struct request got;
-    size_t needed, size = old_requests[_i].size;
-
-    ck_assert_int_eq(
-        relay_decode_request(exactly(old_requests[_i].bytes, size), size, &got, &needed),
-        RELAY_WHOLE);
-    ck_assert(got.is_old);
-    check_same(&got, &old_requests[_i].request);
 }
 END_TEST
 
@@ -190,7 +134,7 @@ static const struct {
     { "a size that is too small", 0, 33 },  { "a size that is too large", 3, 1 },
     { "status is no one else's", 4, 5 },    { "an operator's", 4, 13 },
     { "a type that is none", 4, 255 },      { "an answer is always sent", 5, 1 },
-    { "a way to wait that is none", 5, 3 }, { "another size of the key", 6, 2 },
+    { "a way to wait that is none", 5, 3 }, { "a database", 6, 2 },
     { "another size of the value", 8, 0 },  { "more than a value can be", 11, 0x40 },
 };
 
@@ -200,7 +144,7 @@ START_TEST(what_is_no_request_is_refused_by_its_head)
     struct request got;
     size_t needed;
 
-    (void)encode(0, false, bytes);
+    (void)encode(0, bytes);
     ck_assert_int_eq(relay_decode_request(bytes, RELAY_REQUEST_SIZE, &got, &needed),
                      RELAY_NEED_MORE);
     bytes[bad_requests[_i].at] = bad_requests[_i].byte;
@@ -223,7 +167,7 @@ START_TEST(what_is_no_call_is_refused)
 {
     uint8_t bytes[BYTES_MAX];
     struct request got;
-    size_t needed, size = encode(0, false, bytes);
+    size_t needed, size = encode(0, bytes);
 
     bytes[bad_calls[_i].at] = 0x77;
     ck_assert_msg(relay_decode_request(bytes, size, &got, &needed) == RELAY_BROKEN, "%s",
@@ -284,51 +228,6 @@ START_TEST(an_answer_arrives_wherever_it_is_cut)
 }
 END_TEST
 
-/* The heads as release 6af2eca knows them; and what a write's means here. */
-static const struct {
-    struct reply reply;
-    uint8_t head[RELAY_PIECE_SIZE];
-    struct kv_answer answer;
-} old_answers[] = {
-    { { .type = REPLY_STORED, .version = 7 },
-      { 2, 0, [8] = 7 },
-      { .type = KV_ANSWER_OK, .number = 7 } },
-    { { .type = REPLY_DELETED }, { 2, 2 }, { .type = KV_ANSWER_NUMBER, .number = 1 } },
-    { { .type = REPLY_ERROR, .error = REPLY_NOT_FOUND, .is_of_delete = true },
-      { 2, 8, 3, 2 },
-      { .type = KV_ANSWER_NUMBER } },
-    { { .type = REPLY_ERROR, .error = REPLY_VERSION_DIFFERS, .version = 4 },
-      { 2, 8, 4, [8] = 4 },
-      { .type = KV_ANSWER_ERROR, .error = KV_OTHER_VERSION, .number = 4 } },
-    { { .type = REPLY_VALUE, .value = &pieces[2].answer }, { 2, 3, [4] = 3 }, { 0 } },
-    { { .type = REPLY_META, .value = &pieces[2].answer, .version = 6, .ttl_ms = 1 },
-      { 2, 4, [4] = 3, [8] = 6, [16] = 1 },
-      { 0 } },
-};
-
-START_TEST(the_last_release_is_told_in_its_own_way)
-{
-    const struct relay_piece piece = { .kind = RELAY_REPLY, .reply = old_answers[_i].reply };
-    const struct kv_answer *expected = &old_answers[_i].answer;
-    struct relay_piece got = { 0 };
-    uint8_t bytes[BYTES_MAX];
-    size_t needed, size = encode_piece(&piece, bytes);
-
-    ck_assert_mem_eq(bytes, old_answers[_i].head, RELAY_PIECE_SIZE);
-    if (piece.reply.value != NULL)
-        return; /* it is not asked for any */
-    ck_assert_int_eq(relay_decode_piece(bytes, size, &got, &needed), RELAY_WHOLE);
-    ck_assert_int_eq(got.kind, RELAY_LAST);
-    ck_assert_int_eq(got.answer.type, expected->type);
-    ck_assert_int_eq(got.answer.number, expected->number);
-    ck_assert_int_eq(got.answer.error, expected->error);
-    bytes[3] = 1; /* cas: what was stored has a version */
-    ck_assert_int_eq(relay_decode_piece(bytes, size, &got, &needed), RELAY_WHOLE);
-    ck_assert_int_eq(got.answer.form,
-                     piece.reply.type == REPLY_STORED ? KV_FORM_VERSION : KV_FORM_PLAIN);
-}
-END_TEST
-
 static const struct {
     const char *name;
     int piece;
@@ -380,11 +279,6 @@ int main(void)
 
     tcase_add_loop_test(tcase, a_request_arrives_wherever_it_is_cut, 0, REQUEST_COUNT);
     tcase_add_test(tcase, the_longest_value_arrives);
-    tcase_add_loop_test(tcase, a_node_of_the_last_release_is_asked_as_it_asks, 0, REQUEST_COUNT);
-    tcase_add_loop_test(tcase, what_the_last_release_asks_is_a_call, 0,
-                        (int)(sizeof old_requests / sizeof old_requests[0]));
-    tcase_add_loop_test(tcase, the_last_release_is_told_in_its_own_way, 0,
-                        (int)(sizeof old_answers / sizeof old_answers[0]));
     tcase_add_loop_test(tcase, what_is_no_call_is_refused, 0,
                         (int)(sizeof bad_calls / sizeof bad_calls[0]));
     tcase_add_loop_test(tcase, what_is_no_request_is_refused_by_its_head, 0,

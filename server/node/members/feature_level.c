@@ -39,8 +39,8 @@ static uint32_t next_level(const struct node *node)
 {
     uint32_t level = node->identity.feature_level;
 
-    if (level < ENTRY_LEVEL_CALLS)
-        return ENTRY_LEVEL_CALLS;
+    if (level < ENTRY_LEVEL_PREVIOUS)
+        return ENTRY_LEVEL_PREVIOUS;
     if (level == ENTRY_LEVEL_KNOWN || node->level.timed_term != node->raft.term ||
         peers_have_older(node->peers))
         return level;
@@ -111,10 +111,10 @@ void node_level_turn(struct node *node)
     const struct raft *raft = &node->raft;
     bool is_raised = node->identity.feature_level >= ENTRY_LEVEL_CALLS;
 
-    if (node_has_databases(node)) {
+    if (node->identity.feature_level == ENTRY_LEVEL_KNOWN)
         peers_refuse_older(node->peers);
+    if (node_has_databases(node))
         clients_allow_databases(node->clients);
-    }
     clients_await_databases(node->clients, awaits_databases(node));
     if (raft->role != RAFT_LEADER || raft->transfer_to != RAFT_NODE_NONE || node->kv == NULL ||
         !has_room(node))

@@ -44,7 +44,7 @@ static void ask(struct node *node, const struct client_audience *asked)
     };
     for (int i = 0; i < NODE_KNOWN_MAX && node->known[i].is_used; i++) {
         struct node_known *known = &node->known[i];
-        if (!known->is_linked || peers_is_older(node->peers, known->id))
+        if (!known->is_linked)
             continue;
         known->asked_audience = question.number;
         peers_send_audience(node->peers, known->id, &question);

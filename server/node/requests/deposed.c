@@ -46,7 +46,7 @@ static void next_write(struct commands *commands, struct kv_call *call)
 
 static void put(struct haul *haul, const struct request *request)
 {
-    const struct relay_request made = relay_make_request(request, false);
+    const struct relay_request made = relay_make_request(request);
 
     if (!buffer_reserve(&haul->bytes, made.size))
         abort();

@@ -21,7 +21,7 @@
 /* Encodes a request, and returns its size. */
 static uint32_t put(struct node_lane *lane, const struct request *request)
 {
-    const struct relay_request made = relay_make_request(request, lane->is_old);
+    const struct relay_request made = relay_make_request(request);
 
     if (!buffer_reserve(&lane->requests, made.size))
         abort();
@@ -72,8 +72,7 @@ static void give_up(struct node *node, struct node_lane *lane, const char *why)
 /* -- Streams ----------------------------------------------------------------------------------- */
 
 /* Ends the stream at this end. `taken`: the leader may have taken the requests below this number.
- * Questions have no outcome, and are asked again. A leader of release 6af2eca leaves no trace in the
- * log. */
+ * Questions have no outcome, and are asked again. */
 static void close_stream(struct node *node, struct node_lane *lane, uint64_t taken)
 {
     lane->is_open = lane->is_asked = false;
@@ -85,8 +84,6 @@ static void close_stream(struct node *node, struct node_lane *lane, uint64_t tak
     }
     lane->doubted = taken;
     lane->doubt_ends_ns = node->now_ns + NODE_DOUBT_MS * NODE_NS_PER_MS;
-    if (lane->is_old)
-        node_give_up_doubted(node, lane);
     node_settle_lane(node, lane);
 }
 
@@ -119,29 +116,9 @@ static void end_stream(struct node *node, struct node_lane *lane, uint64_t taken
     lane->next_ns = node->now_ns + node->config->heartbeat_ms * NODE_NS_PER_MS;
 }
 
-/* Encodes the waiting requests again, for a leader of another release. */
-static void write_again(struct node_lane *lane)
-{
-    struct buffer before = lane->requests;
-    struct request request;
-    size_t size;
-
-    lane->requests = (struct buffer){ 0 };
-    lane->is_old = !lane->is_old;
-    for (uint64_t i = lane->first; i != lane->last; i++) {
-        (void)relay_decode_request(buffer_front(&before), before.size, &request, &size);
-        node_lane_at(lane, i)->size = put(lane, &request);
-        buffer_take(&before, size);
-    }
-    buffer_release(&before);
-}
-
 static void open_stream(struct node *node, struct node_lane *lane)
 {
     struct node_forward *forward = &node->forward;
-
-    if (lane->is_old != peers_is_older(node->peers, node->raft.leader))
-        write_again(lane);
 
     lane->is_open = true;
     lane->number = ++forward->last_number;
@@ -169,7 +146,7 @@ static void send_some(struct node *node, struct node_lane *lane)
         const struct peer_stream piece = {
             .number = lane->number,
             .position = lane->asked,
-            .term = lane->is_old ? 0 : lane->term,
+            .term = lane->term,
             .size = (uint32_t)left,
             .bytes = buffer_front(&lane->requests) + lane->sent,
         };
@@ -180,8 +157,7 @@ static void send_some(struct node *node, struct node_lane *lane)
 }
 
 /* Whether to give up the stream to a former leader. A leader that steps down reports at once which
- * requests it has taken. One that hangs or is cut off does not, but soon the log tells as much. A
- * leader of release 6af2eca leaves no trace there, so it gets the time of a heartbeat. */
+ * requests it has taken. One that hangs or is cut off does not, but soon the log tells as much. */
 static bool has_left(const struct node *node, struct node_lane *lane)
 {
     uint64_t patience_ns = node->config->heartbeat_ms * NODE_NS_PER_MS;
@@ -192,7 +168,7 @@ static bool has_left(const struct node *node, struct node_lane *lane)
     }
     if (lane->left_ns == 0)
         lane->left_ns = node->now_ns;
-    return node_lane_is_empty(lane) || (!lane->is_old && node_lane_is_decided(node, lane)) ||
+    return node_lane_is_empty(lane) || node_lane_is_decided(node, lane) ||
            node->now_ns - lane->left_ns >= patience_ns;
 }
 
@@ -203,7 +179,7 @@ static void end_there(struct node *node, struct node_lane *lane)
     const struct peer_stream end = {
         .number = lane->number,
         .position = lane->asked,
-        .term = lane->is_old ? 0 : lane->term,
+        .term = lane->term,
     };
 
     lane->is_asked = true;
@@ -234,9 +210,9 @@ static void settle(struct node *node, struct node_lane *lane)
 
 static void tell_piece(const struct node_forwarded *asked, const struct relay_piece *piece)
 {
-    struct kv_listener listener = client_listener(asked->client, false);
+    struct kv_listener listener = client_listener(asked->client);
 
-    if ((piece->kind == RELAY_PIECE || piece->kind == RELAY_LAST) && !asked->noreply)
+    if (piece->kind == RELAY_PIECE && !asked->noreply)
         listener.tell(listener.context, &piece->answer);
     if (piece->kind != RELAY_PIECE)
         client_complete(asked->client, asked->noreply,

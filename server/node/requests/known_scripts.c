@@ -124,7 +124,7 @@ static void tell_known(struct scripts *interpreter, const struct kv_call *call,
 enum client_verdict node_answer_pieces(struct client *client, const struct request *request,
                                        const struct buffer *answer)
 {
-    struct kv_listener listener = client_listener(client, false);
+    struct kv_listener listener = client_listener(client);
 
     if (!request->noreply)
         answer_tell(buffer_front(answer), answer->size, &listener);

@@ -50,7 +50,6 @@ struct node_lane {
     uint64_t first, last;
     uint32_t capacity;
     struct buffer requests; /* the encoded waiting requests */
-    bool is_old;            /* encoded for a leader of release 6af2eca */
     size_t sent;            /* sent bytes of `requests` */
     struct buffer answers;
     size_t heard; /* bytes of `answers` that are pieces of an incomplete answer */

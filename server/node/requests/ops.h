@@ -18,7 +18,6 @@ struct op {
     uint32_t type : 8; /* enum request_type */
     uint32_t kind : 8; /* node_kind_of() */
     uint32_t noreply : 1;
-    uint32_t is_old : 1; /* as in struct request */
     uint32_t is_for_this_node : 1;
     uint32_t is_write : 1; /* answered when its command is applied */
     uint32_t rights;       /* as in struct request */

@@ -249,7 +249,7 @@ static void tell_first(struct node *node, struct node_lane *lane)
 {
     const struct node_forwarded *first = node_lane_at(lane, lane->first);
     const struct reply *reply = reply_of(first);
-    const struct kv_listener listener = client_listener(first->client, false);
+    const struct kv_listener listener = client_listener(first->client);
 
     if (reply == NULL && !first->noreply)
         answer_tell(buffer_front(&lane->kept), first->kept, &listener);

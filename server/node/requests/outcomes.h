@@ -28,9 +28,8 @@
  * read is answered from this store as it is before the next write of its stream: that entry is
  * newer than the read. So is a script, if it only reads.
  *
- * What remains unknown: a request that a snapshot may cover; one that is doubted for
- * NODE_DOUBT_MS, because no entry of a new leader comes; and all that a leader of release 6af2eca
- * had, which writes no identities. */
+ * What remains unknown: a request that a snapshot may cover, and one that is doubted for
+ * NODE_DOUBT_MS, because no entry of a new leader comes. */
 #pragma once
 
 #include <stdbool.h>

@@ -101,7 +101,7 @@ bool node_ask_or_wait(struct node *node, const struct op *op, const struct kv_ca
     const struct kv_listener listener = { .tell = hear, .context = &hearing };
 
     if (!op->noreply)
-        hearing.to = client_listener(op->client, false);
+        hearing.to = client_listener(op->client);
     node_ask(node, call, clock_ms, &listener);
     const bool waits = hearing.is_nothing && !client_is_gone(op->client);
     if (waits)
@@ -135,7 +135,7 @@ static uint64_t read_again(struct node *node, const struct reader *reader)
     struct kv_call call;
 
     if (!wait->noreply)
-        hearing.to = client_listener(wait->client, false);
+        hearing.to = client_listener(wait->client);
     kv_call_read(wait->call, wait->size, &call);
     call.count = 0;
     call.arguments = NULL;

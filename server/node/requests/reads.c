@@ -140,10 +140,7 @@ static void tell(struct node *node, uint64_t index, bool is_refused)
 
 void node_on_index(struct node *node, uint64_t index, uint64_t clock_ms)
 {
-    /* Heartbeats carry this clock too, but not those of older versions, whose clock may be behind
-     * this node's. */
-    if (node->raft.role != RAFT_LEADER && (peers_is_older(node->peers, node->raft.leader) ||
-                                           clock_ms > log_clock_ms(&node->clock, node->now_ns)))
+    if (node->raft.role != RAFT_LEADER && clock_ms > log_clock_ms(&node->clock, node->now_ns))
         log_clock_set(&node->clock, clock_ms, node->now_ns);
     tell(node, index, false);
 }

@@ -324,7 +324,7 @@ static void make_command(struct node *node, const struct client *client, struct 
 static void push(struct op_list *list, struct op *op, const struct request *request,
                  const struct buffer *answer)
 {
-    const struct relay_request kept = relay_make_request(request, false);
+    const struct relay_request kept = relay_make_request(request);
     uint32_t front = client_is_stream(op->client) ? sizeof front : (uint32_t)kept.size;
 
     op->asked_size = front + (uint32_t)answer->size;
@@ -436,7 +436,7 @@ void node_put_scripts_first(struct node *node)
 
 void node_answer_script(struct node *node, const struct op_list *list, const struct op *op)
 {
-    struct kv_listener listener = client_listener(op->client, false);
+    struct kv_listener listener = client_listener(op->client);
     const uint8_t *bytes = op_list_asked(list, op);
     uint32_t front = load_u32(bytes);
 

@@ -157,7 +157,7 @@ bool node_stream_has_log(const struct node *node, const struct client *client)
     const struct node_stream *stream =
         client_is_stream(client) ? client_stream_context(client) : NULL;
 
-    return stream != NULL && stream->term != 0 && node->raft.role != RAFT_LEADER;
+    return stream != NULL && node->raft.role != RAFT_LEADER;
 }
 
 static struct node_stream *add(struct node *node, uint32_t from, const struct peer_stream *piece)
@@ -181,7 +181,7 @@ static struct node_stream *add(struct node *node, uint32_t from, const struct pe
 static bool may_begin(const struct node *node, const struct peer_stream *piece)
 {
     return node->raft.role == RAFT_LEADER && node->phase == NODE_RUNNING &&
-           (piece->term == 0 || piece->term == node->raft.term);
+           piece->term == node->raft.term;
 }
 
 static struct node_stream *begin(struct node *node, uint32_t from, const struct peer_stream *piece)
@@ -209,7 +209,7 @@ static void close_stream(struct node *node, uint32_t from, const struct peer_str
     (void)is_newest(node, from, piece->number);
     if (stream != NULL && stream->client != NULL)
         client_refuse_more(stream->client);
-    if (piece->term == 0 || node->raft.role != RAFT_LEADER || piece->term != node->raft.term)
+    if (node->raft.role != RAFT_LEADER || piece->term != node->raft.term)
         return;
     if (stream == NULL)
         stream = add(node, from, piece);

@@ -31,7 +31,7 @@ struct node_stream {
     struct client *client; /* NULL: it has ended */
     uint32_t from;
     uint64_t number, identity;   /* identity: peers_stream_identity() */
-    uint64_t term;               /* 0: from release 6af2eca */
+    uint64_t term;               /* in which it was opened */
     uint64_t received, answered; /* bytes */
     uint64_t batch;              /* when it ended: the number of the turn's batch (waiting.h) */
     bool is_cut;                 /* the link is lost, and answers are dropped */

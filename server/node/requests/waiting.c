@@ -51,7 +51,7 @@ void node_complete_streamed(struct node *node, const struct op *op)
 
 void node_tell_index(const struct node *node, struct client *client, uint64_t index)
 {
-    struct kv_listener listener = client_listener(client, false);
+    struct kv_listener listener = client_listener(client);
     const uint64_t numbers[] = { index, log_clock_ms(&node->clock, node->now_ns) };
 
     for (int i = 0; i < 2; i++)
@@ -64,7 +64,7 @@ void node_tell_index(const struct node *node, struct client *client, uint64_t in
 static bool answer_call(struct node *node, const struct op_list *list, const struct op *op,
                         const struct kv_key *key)
 {
-    struct kv_listener listener = client_listener(op->client, op->is_old);
+    struct kv_listener listener = client_listener(op->client);
     struct kv_call call;
 
     kv_call_read(op_list_asked(list, op), op->asked_size, &call);
@@ -147,7 +147,6 @@ struct op node_make_op(struct node *node, struct client *client, const struct re
         .client = client,
         .type = request->type & 0xffu,
         .noreply = request->noreply,
-        .is_old = request->is_old,
         .is_for_this_node = request->is_for_this_node,
         .rights = client_is_stream(client) ? request->rights : client_rights_mark(client),
     };

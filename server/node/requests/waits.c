@@ -125,7 +125,7 @@ static void answer(struct wait *wait, const struct kv_answer *piece, const struc
     wait->client = NULL;
     client_set_mark(client, 0);
     if (piece != NULL && !wait->noreply) {
-        const struct kv_listener listener = client_listener(client, false);
+        const struct kv_listener listener = client_listener(client);
         listener.tell(listener.context, piece);
     }
     client_complete(client, wait->noreply, reply);
@@ -429,11 +429,9 @@ void node_waits_lost(struct node *node, uint32_t peer)
         close_waits(node);
 }
 
-/* Feature level 4 tells that no older node is left, which would not know these messages. */
 static bool has_leader(const struct node *node)
 {
-    return node->kv != NULL && node_has_databases(node) &&
-           node_takes_streams(node, node->raft.leader);
+    return node->kv != NULL && node_takes_streams(node, node->raft.leader);
 }
 
 static void keep_in_touch(struct node *node)
@@ -794,7 +792,7 @@ bool node_apply_wait(struct node *node, const struct kv_command *command)
         waits->expires_unix_ms = expiry_of(node, command);
         hearing.to = (struct kv_listener){ .tell = keep_piece, .context = &waits->answer };
     } else if (is_ours && !wait->noreply) {
-        hearing.to = client_listener(wait->client, false);
+        hearing.to = client_listener(wait->client);
     }
     kv_apply(node->kv, command, &(struct kv_listener){ .tell = pass_on, .context = &hearing });
     const struct kv_answer *first = &hearing.first;
