@@ -30,8 +30,8 @@
  * answers null if the key does not exist.
  *
  * To add a call, write its opcode here, a row in call.c, its function, and its twin in the tests
- * (tests/unit/kv_twin_call.c). The owner of the log must keep it from older nodes: servers do so
- * with a new feature level. */
+ * (tests/unit/kv_twin_call.c). Its row has the feature level of the coming release, which keeps it
+ * from older nodes. */
 #pragma once
 
 #include <stdbool.h>
@@ -359,8 +359,8 @@ uint8_t kv_opcode_place(uint32_t opcode);
 const char *kv_opcode_name(uint8_t place);
 /* Whether the call can add keys or make values longer. */
 bool kv_opcode_makes_keys(uint32_t opcode);
-/* Whether the call is about collections, which older nodes do not know. */
-bool kv_opcode_has_elements(uint32_t opcode);
+/* The first feature level whose nodes know the opcode (server/entry.h); 0: an unknown opcode. */
+uint32_t kv_opcode_level(uint32_t opcode);
 
 /* Options. */
 #define KV_IF_ABSENT 0x0001u

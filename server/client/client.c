@@ -406,14 +406,10 @@ static void set_limits(struct clients *clients, const struct clients_limits *lim
     clients->memory_max = limits->memory_bytes > 2 * least ? limits->memory_bytes : 2 * least;
 }
 
-void clients_allow_databases(struct clients *clients)
+void clients_set_level(struct clients *clients, uint32_t level, uint32_t level_soon)
 {
-    clients->has_databases = true;
-}
-
-void clients_await_databases(struct clients *clients, bool is_likely)
-{
-    clients->awaits_databases = is_likely;
+    clients->level = level > ENTRY_LEVEL_CALLS ? level : ENTRY_LEVEL_CALLS;
+    clients->level_soon = level_soon;
 }
 
 void clients_change_limits(struct clients *clients, const struct clients_limits *limits)
@@ -438,6 +434,7 @@ struct clients *clients_new(struct os *os, struct reactor *reactor, struct liste
     clients->os = os;
     clients->reactor = reactor;
     clients->owner = *owner;
+    clients->level = ENTRY_LEVEL_CALLS;
     clients->shared = shared;
     clients->listener = listener;
     clients->spare_fd = -1;

@@ -106,11 +106,10 @@ void clients_free(struct clients *clients); /* accepts NULL; closes all */
  * must not change. */
 void clients_change_limits(struct clients *clients, const struct clients_limits *limits);
 
-/* The cluster has databases other than 0 from now on. Until then, clients cannot choose them. */
-void clients_allow_databases(struct clients *clients);
-/* Whether that is likely to come soon. If so, a client that chooses another database,
- * publishes a message, or asks for a hash or set waits. */
-void clients_await_databases(struct clients *clients, bool is_likely);
+/* Sets the cluster's feature level (server/entry.h), and the one that it is likely to have soon. A
+ * command of a higher level waits if that level comes soon, and is refused otherwise. Commands of
+ * ENTRY_LEVEL_CALLS always pass: the leader holds them until it has raised the level. */
+void clients_set_level(struct clients *clients, uint32_t level, uint32_t level_soon);
 
 /* Tells clients that follow a Sentinel that the leader, or its address, has changed. `place`: "HOST
  * PORT". */

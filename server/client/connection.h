@@ -164,8 +164,7 @@ struct clients {
     uint64_t request_numbers; /* the last one given */
     uint64_t now_ns, noted_ns;
     int64_t unix_ms;                            /* at the beginning of the turn */
-    bool has_databases;                         /* clients_allow_databases() */
-    bool awaits_databases;                      /* clients_await_databases() */
+    uint32_t level, level_soon;                 /* clients_set_level() */
     struct clients_stats stats, counted_before; /* the latter at CONFIG RESETSTAT */
     uint8_t *shared; /* CLIENT_SHARED_SIZE bytes: the common input buffer */
     struct session_memory memory_for_sessions;

@@ -83,8 +83,9 @@ enum relay_status relay_decode_request(const uint8_t *bytes, size_t size, struct
         return RELAY_WHOLE;
     const uint8_t *call = bytes + RELAY_REQUEST_SIZE;
     const size_t call_size = *size_needed - RELAY_REQUEST_SIZE;
-    bool is_call = request->type == REQUEST_SCRIPT ? kv_call_parse(call, call_size, &request->call)
-                                                   : kv_call_decode(call, call_size, &request->call);
+    bool is_call = request->type == REQUEST_SCRIPT
+                       ? kv_call_parse(call, call_size, &request->call)
+                       : kv_call_decode(call, call_size, &request->call);
     return is_call && kv_command_of(&request->call).value_size <= KV_VALUE_SIZE_MAX ? RELAY_WHOLE
                                                                                     : RELAY_BROKEN;
 }

@@ -10,10 +10,11 @@ static uint32_t mark_of(const struct rights *rights)
     return rights == NULL ? RIGHTS_MARK_OPEN : rights->mark;
 }
 
-/* Before there can be users, requests have no mark: nodes of older releases would refuse it. */
+/* Before there can be users, requests have no mark. */
 uint32_t client_rights_mark(const struct client *client)
 {
-    return client->clients->has_databases ? mark_of(client->rights) : RIGHTS_MARK_OPEN;
+    return client->clients->level >= ENTRY_LEVEL_DATABASES ? mark_of(client->rights)
+                                                           : RIGHTS_MARK_OPEN;
 }
 
 const char *client_user(const struct client *client)

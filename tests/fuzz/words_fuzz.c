@@ -61,7 +61,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
                                    .key_max = 16,
                                    .value_max = 1000,
                                    .unix_ms = 1700000000000,
-                                   .has_databases = true };
+                                   .level = ENTRY_LEVEL_KNOWN };
     struct request request = { 0 };
     size_t rows = 0;
 

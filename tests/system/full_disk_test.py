@@ -114,7 +114,7 @@ def a_full_disk_refuses_writes_and_nothing_else(build):
 
 
 def a_full_disk_refuses_calls_after_an_upgrade(build):
-    """The cluster's log holds none yet, and an entry must come before the first one."""
+    """The new leader cannot raise the feature level, and no request waits for that."""
     released = build_released()
     if released is None:
         print("  left out: the released commit is not in this copy of the repository")

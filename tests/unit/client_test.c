@@ -1842,6 +1842,7 @@ END_TEST
 #define ASTRAY "ERR the database that this connection has chosen does not exist: SELECT 0 first\r\n"
 #define TOO_OLD \
     "ERR databases other than 0 need the new version on all nodes: upgrade the others\r\n"
+#define TOO_NEW "-ERR this command needs the new version on all nodes: upgrade the others\r\n"
 #define TEN(text) text text text text text text text text text text
 #define TT TEN("tttttt") /* 60 of them */
 #define OUT_OF_RANGE "-ERR DB index is out of range\r\n"
@@ -1875,7 +1876,7 @@ static const struct {
       OUT_OF_RANGE "+OK\r\n+OK\r\n-" ASTRAY "+OK\r\n+QUEUED\r\n+OK\r\n-" ASTRAY, 0 },
     { "older nodes are asked for nothing that they do not know",
       "select 1\r\nselect 0\r\nswapdb 0 0\r\nmove a 1\r\ncopy a a db 1\r\n",
-      "-" TOO_OLD "+OK\r\n-" TOO_OLD "-" TOO_OLD "-" TOO_OLD, 0 },
+      "-" TOO_OLD "+OK\r\n" TOO_NEW TOO_NEW "-" TOO_OLD, 0 },
     { "but a transaction that is given up has chosen nothing",
       "ping\r\nmulti\r\nselect 16\r\ndiscard\r\nget a\r\nselect 16\r\ndiscard\r\nget a\r\n",
       "+PONG\r\n+OK\r\n" OUT_OF_RANGE "+OK\r\n$1\r\na\r\n" OUT_OF_RANGE
@@ -1917,9 +1918,7 @@ static const struct {
           "client") "+RESET\r\n*3\r\n$10\r\npsubscribe\r\n$2\r\nn*\r\n:1\r\n+RESET\r\n$1\r\na\r\n",
       4 },
     { "messages wait for the last old node", "ping\r\npublish a b\r\nspublish a b\r\nget a\r\n",
-      "+PONG\r\n-ERR messages need the new version on all nodes: upgrade the others\r\n"
-      "-ERR messages need the new version on all nodes: upgrade the others\r\n$1\r\na\r\n",
-      1 },
+      "+PONG\r\n" TOO_NEW TOO_NEW "$1\r\na\r\n", 1 },
     { "what nobody could compare in time is no channel",
       "ping\r\npsubscribe " TEN(TEN("ttttttttttt")) "\r\nget a\r\n",
       "+PONG\r\n-ERR a channel or pattern has at most 1024 bytes here\r\n$1\r\na\r\n", 1 },
@@ -2352,7 +2351,7 @@ START_TEST(who_loses_the_right_to_a_channel_while_asking_for_it_does_not_get_it)
     const struct kv_allocator allocator = counting_allocator(&counting);
     struct kv *kv = kv_new(&allocator, (const uint8_t *)"sixteen byte key");
     world_init(&world, &usual);
-    clients_allow_databases(world.clients);
+    clients_set_level(world.clients, ENTRY_LEVEL_KNOWN, 0);
     change_user(kv, KV_DEFAULT_USER, "-get"); /* from now on, its rights are looked at */
     world.manner = WHEN_TOLD;
     peer_open(&world, &peer);
@@ -2376,7 +2375,7 @@ START_TEST(a_connection_that_has_ended_may_lose_its_user)
     const struct kv_allocator allocator = counting_allocator(&counting);
     struct kv *kv = kv_new(&allocator, (const uint8_t *)"sixteen byte key");
     world_init(&world, &usual);
-    clients_allow_databases(world.clients);
+    clients_set_level(world.clients, ENTRY_LEVEL_KNOWN, 0);
     peer_open(&world, &peer);
     peer_say(&peer, "ping\r\nquit\r\n", 12);
     await_end(&world, &peer);
@@ -2418,7 +2417,7 @@ static void ask_with_users(struct kv *kv, const char *before, const char *replie
     static char line[64];
 
     world_init(&world, &usual);
-    clients_allow_databases(world.clients);
+    clients_set_level(world.clients, ENTRY_LEVEL_KNOWN, 0);
     change_user(kv, "other", "on");
     change_user(kv, "other", "nopass");
     peer_open(&world, &peer);
@@ -2580,7 +2579,6 @@ START_TEST(the_text_protocol_tells_who_has_lost_a_right)
 }
 END_TEST
 
-/* A node of release 6af2eca refuses what has one, and there are no users beside it. */
 START_TEST(before_there_can_be_users_requests_have_no_mark)
 {
     char file[] = "/tmp/raftkv-passwords-XXXXXX";
@@ -2590,7 +2588,7 @@ START_TEST(before_there_can_be_users_requests_have_no_mark)
     expect_talk(&world, &peer, "auth secret\r\n", "OK\r\n");
     const struct client *client = CLIENT_OF(world.clients->all.next, in_all);
     ck_assert_uint_eq(client_rights_mark(client), RIGHTS_MARK_OPEN);
-    clients_allow_databases(world.clients);
+    clients_set_level(world.clients, ENTRY_LEVEL_KNOWN, 0);
     ck_assert_uint_eq(client_rights_mark(client), RIGHTS_MARK_FILE);
     peer_close(&peer);
     world_release(&world);

@@ -49,7 +49,7 @@ static void print_call(const struct command_scratch *scratch, char text[TEXT_SIZ
 }
 
 /* What is made of a request: the call, or the error. NULL: the command of this name. */
-static void ask(const struct command *command, const char *line, bool has_databases,
+static void ask(const struct command *command, const char *line, uint32_t level,
                 char text[TEXT_SIZE])
 {
     struct command_scratch scratch = { 0 };
@@ -61,7 +61,7 @@ static void ask(const struct command *command, const char *line, bool has_databa
         .value_max = 100,
         .unix_ms = INT64_C(1700000000000),
         .random = 77,
-        .has_databases = has_databases,
+        .level = level,
     };
     struct request request = { 0 };
     const struct command *found = command != NULL ? command : command_find(&arguments[0]);
@@ -155,7 +155,7 @@ START_TEST(words_make_the_call)
     const struct command command = { .name = "x", .words = rows[_i].words };
     char text[TEXT_SIZE];
 
-    ask(&command, rows[_i].request, false, text);
+    ask(&command, rows[_i].request, ENTRY_LEVEL_CALLS, text);
     ck_assert_msg(strcmp(text, rows[_i].expected) == 0, "%s: %s: %s", rows[_i].words,
                   rows[_i].request, text);
 }
@@ -234,7 +234,7 @@ START_TEST(options_have_the_bits_that_are_in_logs)
 {
     char text[TEXT_SIZE];
 
-    ask(NULL, old[_i][0], false, text);
+    ask(NULL, old[_i][0], ENTRY_LEVEL_CALLS, text);
     ck_assert_msg(strcmp(text, old[_i][1]) == 0, "%s: %s", old[_i][0], text);
 }
 END_TEST
@@ -291,7 +291,7 @@ START_TEST(special_functions_make_the_call)
 {
     char text[TEXT_SIZE];
 
-    ask(NULL, special[_i][0], true, text);
+    ask(NULL, special[_i][0], ENTRY_LEVEL_KNOWN, text);
     ck_assert_msg(strcmp(text, special[_i][1]) == 0, "%s: %s", special[_i][0], text);
 }
 END_TEST

@@ -70,7 +70,7 @@ const char *command_check_database(const struct command_input *input, int64_t nu
 {
     if (number < 0 || number >= KV_DATABASES)
         return "ERR DB index is out of range";
-    if (number > 0 && !input->has_databases)
+    if (number > 0 && input->level < ENTRY_LEVEL_DATABASES)
         return "ERR databases other than 0 need the new version on all nodes: upgrade the others";
     return NULL;
 }

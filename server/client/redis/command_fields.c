@@ -91,7 +91,7 @@ MAKER(make_bitfield)
         if (field.action != KV_FIELD_GET)
             scratch->call.opcode = KV_CALL_CHANGE_FIELDS;
     }
-    if (scratch->call.opcode == KV_CALL_CHANGE_FIELDS && input->has_databases)
+    if (scratch->call.opcode == KV_CALL_CHANGE_FIELDS && input->level >= ENTRY_LEVEL_DATABASES)
         scratch->call.options = KV_IN_PARTS; /* older nodes know neither */
     if (error == NULL)
         error = call_make(scratch, request);

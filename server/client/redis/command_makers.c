@@ -126,8 +126,6 @@ MAKER(make_swap)
     const char *error = words_read(command, input, scratch);
     for (int i = 0; i < 2 && error == NULL; i++)
         error = command_check_database(input, scratch->call.numbers[i]);
-    if (error == NULL) /* older nodes do not know the call, not even with 0 and 0 */
-        error = command_check_database(input, KV_DATABASES - 1);
     return error != NULL ? error : call_make(scratch, request);
 }
 
@@ -137,7 +135,7 @@ MAKER(make_flushall)
     const char *error = words_read(command, input, scratch);
 
     scratch->call.database = 0;
-    scratch->call.numbers[0] = input->has_databases;
+    scratch->call.numbers[0] = input->level >= ENTRY_LEVEL_DATABASES;
     return error != NULL ? error : call_make(scratch, request);
 }
 
@@ -147,8 +145,6 @@ MAKER(make_publish)
 
     if (error == NULL && ARGUMENT(1)->size > KV_CHANNEL_SIZE_MAX)
         error = command_channel_too_long;
-    if (error == NULL && !input->has_databases)
-        error = "ERR messages need the new version on all nodes: upgrade the others";
     return error != NULL ? error : call_make(scratch, request);
 }
 

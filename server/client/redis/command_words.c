@@ -317,7 +317,7 @@ static uint16_t option_of_type(const struct command_input *input, const struct k
         [KV_TYPE_SORTED_SET] = "zset", [KV_TYPE_HASH] = "hash", [KV_TYPE_STREAM] = "stream",
     };
 
-    if (!input->has_databases)
+    if (input->level < ENTRY_LEVEL_DATABASES)
         return argument_is(name, "string") ? 0 : KV_NO_STRINGS;
     for (uint32_t i = 0; i < sizeof names / sizeof names[0]; i++)
         if (names[i] != NULL && argument_is(name, names[i]))
@@ -494,7 +494,7 @@ const char *words_read(const struct command *command, const struct command_input
 
     call_begin(input, scratch, (enum kv_opcode)command->opcode);
     scratch->call.options = command->options;
-    if (!input->has_databases) /* older nodes do not know this one either */
+    if (input->level < ENTRY_LEVEL_DATABASES) /* older nodes do not know this one either */
         scratch->call.options &= (uint16_t)~KV_IN_PARTS;
     memcpy(scratch->call.numbers, command->numbers, sizeof command->numbers);
     const char *error = take_parts(&reader, 0, words->count, 0);

@@ -537,7 +537,7 @@ const char *command_check(const struct command *command, const struct command_in
         return error;
     if (is_plain(command, input))
         return command_check_key(input, scratch, &input->arguments[1]);
-    if (kv_opcode_has_elements((uint32_t)command->opcode) && !input->has_databases)
+    if (kv_opcode_level((uint32_t)command->opcode) > input->level)
         return "ERR this command needs the new version on all nodes: upgrade the others";
     const struct command_words *words = command_words(command, scratch);
     if (!command_takes(words->arity, input->count))

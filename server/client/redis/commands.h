@@ -8,8 +8,7 @@
  * To add a command, add a row in `commands`, in the order of names. Its words describe the
  * arguments (command_words.h). If they cannot describe everything, the row also names a function
  * (command_makers.c). If the command needs no store, the row names the function that answers it
- * (session.h). A new kv_opcode also needs a new feature level
- * (server/node/members/feature_level.h), or nodes of older versions stop. */
+ * (session.h). A command is refused until the cluster has the feature level of its opcode. */
 #pragma once
 
 #include <stdbool.h>
@@ -19,6 +18,7 @@
 #include "kv/call.h"
 #include "server/client/redis/command_words.h"
 #include "server/client/request.h"
+#include "server/entry.h"
 
 /* Flags that COMMAND shows. Most rows omit WRITE, READONLY, DENYOOM and MOVABLE: see
  * command_flags(). */
@@ -56,7 +56,7 @@ struct command_input {
     int64_t unix_ms;             /* the current time, to check for times that are too large */
     int64_t random;              /* an arbitrary number, different for consecutive requests */
     uint32_t database;           /* selected by the connection or the script */
-    bool has_databases;          /* the cluster has databases other than 0, and collections */
+    uint32_t level;              /* the cluster's feature level (server/entry.h) */
     const struct rights *rights; /* of the user (rights.h); NULL: everything is allowed */
 };
 

@@ -214,20 +214,19 @@ static enum step collect(struct client *client, const struct command *command,
     return STEP_DONE;
 }
 
-/* Whether the command may be refused now, and possible soon: a SELECT or PUBLISH, or one on hashes or
- * sets. */
+/* Whether the command needs a feature level that the cluster is about to have. */
 static bool comes_too_early(const struct clients *clients, const struct command *command,
                             const struct command_input *input)
 {
     int64_t database;
 
-    if (!clients->awaits_databases || clients->is_stopped)
+    if (clients->level_soon <= clients->level || clients->is_stopped)
         return false;
-    return kv_opcode_has_elements((uint32_t)command->opcode) ||
-           command->opcode == KV_CALL_PUBLISH ||
-           (command->answer == session_select && input->count == 2 &&
-            argument_number(&input->arguments[1], &database) && database > 0 &&
-            database < KV_DATABASES);
+    bool selects = command->answer == session_select && input->count == 2 &&
+                   argument_number(&input->arguments[1], &database) && database > 0 &&
+                   database < KV_DATABASES;
+    uint32_t level = selects ? ENTRY_LEVEL_DATABASES : kv_opcode_level((uint32_t)command->opcode);
+    return level > clients->level && level <= clients->level_soon;
 }
 
 static enum step carry_out(struct client *client, const struct command *command,
@@ -274,7 +273,7 @@ static enum step take(struct client *client, const uint8_t *bytes, const struct 
         .random = (clients->unix_ms << 20) + (int64_t)++memory->requests,
         .database = client->session->is_in_multi ? client->session->queued_database
                                                  : client->session->database,
-        .has_databases = clients->has_databases,
+        .level = clients->level,
         .rights = client->rights,
     };
 

@@ -50,7 +50,7 @@ static bool is_about_users(const struct command *command, const struct command_i
 static enum users_need need_of(const struct client *client, const struct command *command,
                                const struct command_input *input)
 {
-    if (client->clients->has_databases && is_about_users(command, input))
+    if (client->clients->level >= ENTRY_LEVEL_DATABASES && is_about_users(command, input))
         return USERS_NEEDED;
     if (!client_may_have_lost_rights(client))
         return USERS_NOT_NEEDED;

@@ -277,7 +277,7 @@ enum step session_hello(struct client *client, const struct command_input *input
 const char *session_try_database(struct client *client, const struct kv_argument *argument,
                                  uint32_t *database)
 {
-    const struct command_input input = { .has_databases = client->clients->has_databases };
+    const struct command_input input = { .level = client->clients->level };
     int64_t number;
 
     if (!argument_number(argument, &number))

@@ -29,11 +29,6 @@ bool node_takes_calls(const struct node *node)
             !has_room(node)); /* on a full disk, the call is refused in any case */
 }
 
-bool node_has_databases(const struct node *node)
-{
-    return node->identity.feature_level >= ENTRY_LEVEL_DATABASES;
-}
-
 /* The level that the cluster is to have next; the one that it has: none. */
 static uint32_t next_level(const struct node *node)
 {
@@ -48,12 +43,12 @@ static uint32_t next_level(const struct node *node)
     return has_waited || !peers_have_unknown(node->peers) ? ENTRY_LEVEL_KNOWN : level;
 }
 
-/* Whether this node is about to learn that there are databases: it has just started, and knows of no
- * older node. */
-static bool awaits_databases(const struct node *node)
+/* The level that a node which has just started is about to learn of; 0: it has run for longer. */
+static uint32_t level_soon(const struct node *node)
 {
-    return !node_has_databases(node) && !peers_have_older(node->peers) &&
-           node->now_ns - node->started_ns < RAISED_MS * NODE_NS_PER_MS;
+    if (node->now_ns - node->started_ns >= RAISED_MS * NODE_NS_PER_MS)
+        return 0;
+    return peers_have_older(node->peers) ? ENTRY_LEVEL_PREVIOUS : ENTRY_LEVEL_KNOWN;
 }
 
 static void raise_level(struct node *node, uint32_t level)
@@ -113,9 +108,7 @@ void node_level_turn(struct node *node)
 
     if (node->identity.feature_level == ENTRY_LEVEL_KNOWN)
         peers_refuse_older(node->peers);
-    if (node_has_databases(node))
-        clients_allow_databases(node->clients);
-    clients_await_databases(node->clients, awaits_databases(node));
+    clients_set_level(node->clients, node->identity.feature_level, level_soon(node));
     if (raft->role != RAFT_LEADER || raft->transfer_to != RAFT_NODE_NONE || node->kv == NULL ||
         !has_room(node))
         return;

@@ -6,7 +6,7 @@
  * on. For a member that has not connected yet, it waits some seconds. The level never falls.
  *
  * A node asks for what needs a level only after it has applied that level. Every later leader has
- * that entry too, so no older node is asked.
+ * that entry too, so no older node is asked. Each opcode has its level in its row (kv/call.c).
  *
  * From ENTRY_LEVEL_CALLS on, each leader also records the difference between the log clock and Unix
  * time, by its own wall clock. */
@@ -27,7 +27,5 @@ struct node_level {
 /* Whether calls may enter the log now. If not, ask again soon: the leader must append another entry
  * first. */
 bool node_takes_calls(const struct node *node);
-/* Whether there are databases other than 0. */
-bool node_has_databases(const struct node *node);
 /* Once a turn, before requests are read: appends the entries that a leader still has to make. */
 void node_level_turn(struct node *node);

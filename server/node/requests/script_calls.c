@@ -365,7 +365,7 @@ static void on_call(void *context, const struct kv_argument *arguments, uint32_t
         .unix_ms = (int64_t)os_wall_ms(node->os),
         .random = ((int64_t)os_wall_ms(node->os) << 20) + ++node->scripts.requests,
         .database = node->scripts.program.database,
-        .has_databases = node_has_databases(node),
+        .level = node->identity.feature_level,
         .rights = node->scripts.rights,
     };
 

@@ -285,7 +285,7 @@ static void make_call(const struct collections_request *asked, struct buffer *ca
                                    .key_max = KV_KEY_SIZE_MAX,
                                    .value_max = KV_VALUE_SIZE_MAX,
                                    .database = asked->database,
-                                   .has_databases = true };
+                                   .level = ENTRY_LEVEL_KNOWN };
     struct command_scratch scratch = { 0 };
     struct request request = { 0 };
 
