@@ -1,10 +1,12 @@
 #!/usr/bin/env python3
 """Holds histcheck against recorded histories whose verdicts are known, and tries its exit codes.
 
-    histories_test.py HISTCHECK FOLDER
+    histories_test.py HISTCHECK [FOLDER]
 
-FOLDER/expected.txt has a line for each history: its file and its verdict."""
+FOLDER/expected.txt has a line for each history: its file and its verdict. Without FOLDER, it is the one that
+RAFTKV_HISTORIES names; without that, the test is skipped."""
 
+import os
 import pathlib
 import subprocess
 import sys
@@ -13,6 +15,7 @@ import time
 
 SECONDS_MAX = 20  # of one history; each takes milliseconds
 EXIT_CODES = {"linearizable": 0, "violation": 1, "undecided": 3}
+EXIT_SKIPPED = 77  # to meson
 
 
 def run(program, *arguments):
@@ -93,7 +96,11 @@ def check_exit_codes(program):
 
 
 def main():
-    program, folder = sys.argv[1], pathlib.Path(sys.argv[2])
+    named = sys.argv[2] if len(sys.argv) > 2 else os.environ.get("RAFTKV_HISTORIES")
+    if not named:
+        print("skipped: RAFTKV_HISTORIES names no folder of histories: see tests/histcheck/README.md")
+        return EXIT_SKIPPED
+    program, folder = sys.argv[1], pathlib.Path(named)
     lines = (folder / "expected.txt").read_text(encoding="utf-8").splitlines()
     expected = dict(line.split() for line in lines)
     wrong = []

@@ -8,7 +8,8 @@ histcheck_test = executable('histcheck_test', 'histcheck_test.c', 'naive.c', 're
   include_directories: root_inc, link_with: linear_lib, dependencies: check_dep)
 test('histcheck', histcheck_test, suite: 'unit', timeout: 300)
 
-# Histories of other stores, with known verdicts.
-test('histcheck_histories', python, suite: 'unit', timeout: 300,
-  args: [files('histories_test.py'), histcheck_exe, meson.current_source_dir() / 'histories'],
-  depends: histcheck_exe)
+# Histories with known verdicts: small ones of our own, and those of other stores in RAFTKV_HISTORIES.
+test('histcheck_examples', python, suite: 'unit', timeout: 300, depends: histcheck_exe,
+  args: [files('histories_test.py'), histcheck_exe, meson.current_source_dir() / 'examples'])
+test('histcheck_histories', python, suite: 'unit', timeout: 300, depends: histcheck_exe,
+  args: [files('histories_test.py'), histcheck_exe])
