@@ -39,8 +39,12 @@ uint64_t os_now_ns(struct os *os);
 void os_count_suspension(struct os *os);
 /* The processor time that this thread has used. Takes up to 10 µs on virtual machines. */
 uint64_t os_processor_ns(struct os *os);
-/* Milliseconds since 1970, for log lines and for Unix times from users. */
-uint64_t os_wall_ms(struct os *os);
+/* The time since 1970, for log lines and for Unix times from users. */
+uint64_t os_wall_us(struct os *os);
+static inline uint64_t os_wall_ms(struct os *os)
+{
+    return os_wall_us(os) / 1000u;
+}
 void os_random(struct os *os, void *bytes, size_t size); /* unpredictable */
 uint32_t os_process_id(struct os *os);
 

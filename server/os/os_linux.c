@@ -111,14 +111,14 @@ uint32_t os_process_id(struct os *os)
     return (uint32_t)getpid();
 }
 
-uint64_t os_wall_ms(struct os *os)
+uint64_t os_wall_us(struct os *os)
 {
     (void)os;
     struct timespec now;
     int result = clock_gettime(CLOCK_REALTIME, &now);
     assert(result == 0);
     (void)result;
-    return (uint64_t)now.tv_sec * 1000u + (uint64_t)now.tv_nsec / 1000000u;
+    return (uint64_t)now.tv_sec * 1000000u + (uint64_t)now.tv_nsec / 1000u;
 }
 
 void os_random(struct os *os, void *bytes, size_t size)

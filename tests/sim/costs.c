@@ -118,8 +118,8 @@ void __real_os_timer_clear(struct os *os, int fd);
 void __wrap_os_timer_clear(struct os *os, int fd);
 uint64_t __real_os_now_ns(struct os *os);
 uint64_t __wrap_os_now_ns(struct os *os);
-uint64_t __real_os_wall_ms(struct os *os);
-uint64_t __wrap_os_wall_ms(struct os *os);
+uint64_t __real_os_wall_us(struct os *os);
+uint64_t __wrap_os_wall_us(struct os *os);
 void __real_machine_call_flush(struct machine *machine);
 void __wrap_machine_call_flush(struct machine *machine);
 
@@ -194,10 +194,10 @@ uint64_t __wrap_os_now_ns(struct os *os)
     return __real_os_now_ns(os);
 }
 
-uint64_t __wrap_os_wall_ms(struct os *os)
+uint64_t __wrap_os_wall_us(struct os *os)
 {
     counter_of(os)->clock_reads++;
-    return __real_os_wall_ms(os);
+    return __real_os_wall_us(os);
 }
 
 /* Every function of os.h that begins a flush calls this. */

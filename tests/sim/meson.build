@@ -38,7 +38,7 @@ sim_exe = executable('raftkv-sim', 'main.c', sim_version, mutant_sources,
 # Costs that cannot creep: costs.txt has the budgets.
 costs_wraps = []
 foreach name : ['os_epoll_wait', 'os_recv', 'os_sendv', 'os_pwritev', 'os_flush_done', 'os_timer_set',
-    'os_timer_clear', 'os_now_ns', 'os_wall_ms', 'machine_call_flush']
+    'os_timer_clear', 'os_now_ns', 'os_wall_us', 'machine_call_flush']
   costs_wraps += '-Wl,--wrap=' + name
 endforeach
 costs_exe = executable('costs', 'costs.c', c_args: sim_args, include_directories: root_inc,

@@ -40,7 +40,7 @@ def is_system(name):
 
 
 def reads_clock(name):
-    return name.endswith(("os_now_ns", "os_wall_ms"))
+    return name.endswith(("os_now_ns", "os_wall_us"))
 
 
 def measure(program):

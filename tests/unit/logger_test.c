@@ -19,9 +19,9 @@ struct os {
     char line[LOGGER_JSON_MAX + 8];
 };
 
-uint64_t os_wall_ms(struct os *os)
+uint64_t os_wall_us(struct os *os)
 {
-    return os->wall_ms;
+    return 1000 * os->wall_ms;
 }
 
 bool os_log(struct os *os, const char *line, size_t size)

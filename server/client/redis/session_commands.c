@@ -326,12 +326,14 @@ enum step session_reset(struct client *client, const struct command_input *input
 
 enum step session_time(struct client *client, const struct command_input *input)
 {
+    const uint64_t us = os_wall_us(client->clients->os);
     char text[32];
 
+    (void)input;
     session_say_array(client, 2);
-    snprintf(text, sizeof text, "%" PRId64, input->unix_ms / 1000);
+    snprintf(text, sizeof text, "%" PRIu64, us / 1000000);
     session_say_text(client, text);
-    snprintf(text, sizeof text, "%" PRId64, input->unix_ms % 1000 * 1000);
+    snprintf(text, sizeof text, "%" PRIu64, us % 1000000);
     session_say_text(client, text);
     return STEP_DONE;
 }

@@ -18,8 +18,8 @@
 /* Answers TIME: seconds and microseconds, as bulk strings. */
 static void tell_time(struct node *node, struct buffer *answer)
 {
-    uint64_t ms = os_wall_ms(node->os);
-    const uint64_t numbers[] = { ms / 1000, ms % 1000 * 1000 };
+    const uint64_t us = os_wall_us(node->os);
+    const uint64_t numbers[] = { us / 1000000, us % 1000000 };
     char text[32];
 
     answer_put(answer, &(struct kv_answer){ .type = KV_ANSWER_ARRAY, .number = 2 });

@@ -420,12 +420,12 @@ uint32_t os_process_id(struct os *os)
     return 1;
 }
 
-uint64_t os_wall_ms(struct os *os)
+uint64_t os_wall_us(struct os *os)
 {
     machine_call(os->machine);
-    int64_t ms = (int64_t)(machine_now_ns(os->machine) / NS_PER_MS);
-    int64_t wall_ms = ms + os->machine->clock.wall_offset_ms;
-    return wall_ms < 0 ? 0 : (uint64_t)wall_ms;
+    int64_t us = (int64_t)(machine_now_ns(os->machine) / 1000);
+    int64_t wall_us = us + 1000 * os->machine->clock.wall_offset_ms;
+    return wall_us < 0 ? 0 : (uint64_t)wall_us;
 }
 
 void os_random(struct os *os, void *bytes, size_t size)
