@@ -5,6 +5,7 @@
  * copied. So a script may change them, and the next one finds them unchanged. */
 #include <ctype.h>
 #include <lualib.h>
+#include <math.h>
 #include <string.h>
 #ifdef SCRIPT_HAS_CJSON
 #include <lua-cjson.h>
@@ -129,20 +130,16 @@ static int safe_sort(lua_State *lua)
     return 0;
 }
 
-static uint64_t next_random(struct scripts *scripts)
+/* The generator of lrand48(), as in Redis: so a seed gives the same numbers here and there. */
+static lua_Number next_share(struct scripts *scripts)
 {
-    uint64_t x = scripts->random += UINT64_C(0x9e3779b97f4a7c15);
-
-    x = (x ^ x >> 30) * UINT64_C(0xbf58476d1ce4e5b9);
-    x = (x ^ x >> 27) * UINT64_C(0x94d049bb133111eb);
-    return x ^ x >> 31;
+    scripts->random = (scripts->random * UINT64_C(0x5deece66d) + 11) & ((UINT64_C(1) << 48) - 1);
+    return (lua_Number)((scripts->random >> 17) % INT32_MAX) / INT32_MAX;
 }
 
-/* Gives the same numbers in every run, as in Redis. */
 static int safe_random(lua_State *lua)
 {
-    /* From 0 to below 1. */
-    lua_Number share = (lua_Number)(next_random(script_of(lua)) >> 11) * 0x1p-53;
+    const lua_Number share = next_share(script_of(lua)); /* from 0 to below 1 */
     lua_Number from = 1, to;
 
     switch (lua_gettop(lua)) {
@@ -161,13 +158,14 @@ static int safe_random(lua_State *lua)
     default:
         return luaL_error(lua, "wrong number of arguments");
     }
-    lua_pushinteger(lua, (lua_Integer)(share * (to - from + 1)) + (lua_Integer)from);
+    lua_pushnumber(lua, floor(share * (to - from + 1)) + from);
     return 1;
 }
 
+/* As srand48(). It lasts until the end of the run, or the next script would repeat its numbers. */
 static int safe_randomseed(lua_State *lua)
 {
-    script_of(lua)->random = (uint64_t)luaL_checkinteger(lua, 1);
+    script_of(lua)->random = (uint64_t)(uint32_t)luaL_checkinteger(lua, 1) << 16 | 0x330e;
     return 0;
 }
 

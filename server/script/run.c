@@ -337,6 +337,17 @@ static bool protect(struct scripts *scripts, lua_CFunction function, void *conte
     return code == 0;
 }
 
+/* SplitMix64 (Steele, Lea, Flood 2014). A script runs once, and only its effects are replicated: so
+ * no two runs need the same numbers. */
+static uint64_t next_seed(struct scripts *scripts)
+{
+    uint64_t x = scripts->host.seed += UINT64_C(0x9e3779b97f4a7c15);
+
+    x = (x ^ x >> 30) * UINT64_C(0xbf58476d1ce4e5b9);
+    x = (x ^ x >> 27) * UINT64_C(0x94d049bb133111eb);
+    return x ^ x >> 31;
+}
+
 void scripts_run(struct scripts *scripts, const struct script *script, struct buffer *answer)
 {
     struct buffer result = { 0 };
@@ -347,7 +358,7 @@ void scripts_run(struct scripts *scripts, const struct script *script, struct bu
         script->reads_only ||
         script_first_line((const char *)script->source, script->source_size).is_read_only;
     scripts->version = 2;
-    scripts->random = 0;
+    scripts->random = next_seed(scripts);
     set_interval(scripts, INTERVAL_MAX);
     (void)protect(scripts, run, NULL);
     lua_sethook(scripts->lua, NULL, 0, 0);

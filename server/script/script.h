@@ -28,6 +28,7 @@ struct script_host {
                  bool reads_only, struct buffer *answer);
     /* redis.log(): a text from the user. */
     void (*note)(void *context, const char *text, size_t size);
+    uint64_t seed; /* drawn by chance: from it, each run gets other numbers of math.random() */
 };
 
 struct script {

@@ -23,8 +23,8 @@ struct scripts {
     struct buffer *answer;
     int interval; /* how many instructions run between two checks */
     bool reads_only;
-    int version; /* the version of RESP for its answers: redis.setresp() */
-    uint64_t random;
+    int version;     /* the version of RESP for its answers: redis.setresp() */
+    uint64_t random; /* the state of math.random() */
 
     /* For redis.call(); reused. */
     struct kv_argument *arguments;

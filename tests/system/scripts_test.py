@@ -147,6 +147,22 @@ def a_script_is_refused_while_nothing_commits(build):
             eventually("scripts run again", lambda: client.ask("EVAL", "return 1", 0) == b":1\r\n")
 
 
+def requests_can_be_told_apart(build):
+    """Rate limiters name each request by the time or by chance, and count the names."""
+    with Cluster(build, 1) as cluster:
+        node = cluster.start()
+        with Resp(node.client_port) as client:
+            for command in ("TIME",), ("EVAL", "return redis.call('TIME')", 0):
+                microseconds = [int(client.value(*command)[1]) for _ in range(20)]
+                check(any(one % 1000 for one in microseconds), f"{command} has microseconds: {microseconds}")
+        drawn = []
+        for _ in range(2):
+            with Resp(cluster.start().client_port) as client:
+                drawn += [client.value("EVAL", "return math.random() .. math.random()", 0) for _ in range(3)]
+            node.stop()
+        check(len(set(drawn)) == len(drawn), f"each script draws other numbers, also after a restart: {drawn}")
+
+
 def what_a_script_may_not_call_is_logged(build):
     """By the leader, which runs it; what else is refused, by the node that is asked."""
     with Cluster(build, 3, config=CALM) as cluster:
@@ -330,7 +346,7 @@ def a_write_with_an_id_counts_once(build):
 
 
 run(no_update_is_lost, a_lock_outlives_its_leader, a_script_is_refused_while_nothing_commits,
-    what_a_script_may_not_call_is_logged, what_reaches_a_limit_is_logged,
+    requests_can_be_told_apart, what_a_script_may_not_call_is_logged, what_reaches_a_limit_is_logged,
     who_waits_for_a_script_does_not_spin, no_script_knows_of_a_death_before_the_log_does,
     those_that_run_together_share_their_limits, limits_count_what_was_done, a_write_with_an_id_counts_once,
     seconds=90)

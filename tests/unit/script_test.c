@@ -94,7 +94,7 @@ static uint64_t set_ns(void *context)
 
 static void host_start(struct host *host)
 {
-    const struct script_host functions = { host, call, note };
+    const struct script_host functions = { .context = host, .call = call, .note = note };
 
     *host = (struct host){ .budget.now_ns = now_ns };
     host->scripts = scripts_new(&functions, 32u << 20);
@@ -191,6 +191,8 @@ static const struct {
       "100001" },
     { "return redis.sha1hex(('a'):rep(200000))", "\"ec99adda39f462070e2c7ecbc8433e70dc9fb54c\"" },
     { "return {math.random(100) == math.random(100), math.random(3, 3)}", "[null 3]" },
+    { "math.randomseed(7) return {tostring(math.random()), math.random(1e6), math.random(-5, 5)}",
+      "[\"0.26644419658298\" 682036 -3]" },
     { "local t = {3, 1, 2} table.sort(t) return t", "[1 2 3]" },
     { "local t = {3, 1, 2} table.sort(t, function(a, b) return a > b end) return t", "[3 2 1]" },
     { "return ('ab'):rep(3) .. ('x'):upper()", "\"abababX\"" },
@@ -535,6 +537,22 @@ START_TEST(a_script_leaves_nothing_for_the_next)
 }
 END_TEST
 
+START_TEST(each_run_draws_other_numbers_even_after_a_seed)
+{
+    struct host host;
+    struct told drawn[2] = { 0 };
+
+    host_start(&host);
+    for (int i = 0; i < 2; i++) {
+        struct told seeded = { 0 };
+        answer_of(&host, "math.randomseed(5)", &seeded);
+        answer_of(&host, "return tostring(math.random())", &drawn[i]);
+    }
+    ck_assert_str_ne(drawn[0].text, drawn[1].text);
+    scripts_free(host.scripts);
+}
+END_TEST
+
 START_TEST(a_table_within_itself_has_an_end)
 {
     static const char source[] = "local t = {} t[1] = t return t";
@@ -630,6 +648,7 @@ int main(void)
     tcase_add_loop_test(tc, a_script_has_its_time_on_a_busy_machine, 0, 3);
     tcase_add_test(tc, scripts_may_share_their_time);
     tcase_add_test(tc, a_script_leaves_nothing_for_the_next);
+    tcase_add_test(tc, each_run_draws_other_numbers_even_after_a_seed);
     tcase_add_test(tc, a_table_within_itself_has_an_end);
     tcase_add_test(tc, scripts_are_known_by_their_hash);
     tcase_add_test(tc, the_hash_is_sha1);

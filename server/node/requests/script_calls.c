@@ -400,4 +400,4 @@ static void on_note(void *context, const char *text, size_t size)
                  logger_quote(whole, quoted));
 }
 
-const struct script_host node_script_host = { NULL, on_call, on_note };
+const struct script_host node_script_host = { .call = on_call, .note = on_note };

@@ -176,6 +176,7 @@ void node_make_interpreter(struct node *node)
         return;
     }
     host.context = node;
+    os_random(node->os, &host.seed, sizeof host.seed);
     scripts->interpreter = scripts_new(&host, memory_max);
     if (scripts->interpreter == NULL)
         abort();

@@ -96,7 +96,7 @@ void node_scripts_release(struct node *node);
 
 /* -- script_calls.c ---------------------------------------------------------------------------- */
 
-extern const struct script_host node_script_host; /* `context` must be set to the node */
+extern const struct script_host node_script_host; /* without `context`, the node, and `seed` */
 /* The number of bytes by which an answer may still grow. */
 uint64_t node_answer_room(const struct node *node, const struct buffer *answer);
 /* Carries out a call of the program on the draft, and appends its answer to `answer`. The answer is
