@@ -118,6 +118,8 @@ static const char *explain_code(int code)
         return "it does not read the data that is sent to it";
     case -EKEYREJECTED:
         return "it has another cluster key: compare the ClusterKeyFile of both nodes";
+    case -EPROTONOSUPPORT:
+        return "it has no cipher or group in common: compare the openssl.cnf of both machines";
     case -EPROTO:
         return "it does not speak TLS, or its data was changed on the way";
     default:
@@ -183,7 +185,8 @@ void peers_drop(struct peers *peers, struct peer *peer, const char *why)
 
 void peers_lose_link(struct peers *peers, struct link *link, int code)
 {
-    if (link->state == LINK_STRANGER && (code == -EKEYREJECTED || code == -EPROTO)) {
+    if (link->state == LINK_STRANGER &&
+        (code == -EKEYREJECTED || code == -EPROTO || code == -EPROTONOSUPPORT)) {
         (void)meet_refuse(peers, link, explain_code(code));
     } else if (link->state == LINK_STRANGER) {
         meet_drop(peers, link); /* connected and closed at once: a health check or a scan */

@@ -231,6 +231,7 @@ static const struct {
     { SSL_R_UNSUPPORTED_PROTOCOL, 0, "it speaks no TLS from version 1.2 on" },
     { SSL_R_TLSV1_ALERT_PROTOCOL_VERSION, 0, "it speaks another version of TLS" },
     { SSL_R_NO_SHARED_CIPHER, 0, "it has no cipher in common" },
+    { SSL_R_NO_SUITABLE_KEY_SHARE, 0, "it has no group for key exchange in common" },
 };
 
 static const char *judge_certificate(const struct engine *engine)
@@ -267,6 +268,8 @@ static int explain(struct engine *engine)
             faults[i].reason == NULL ? judge_certificate(engine) : faults[i].reason;
     }
     ERR_clear_error();
+    if (engine->has_key && (code == SSL_R_NO_SHARED_CIPHER || code == SSL_R_NO_SUITABLE_KEY_SHARE))
+        return -EPROTONOSUPPORT;
     return result;
 }
 

@@ -6,9 +6,13 @@
 
 #include "server/tls/engine.h"
 
-/* Some distributions prefer P-384, which takes ten times as long. */
-#define ENGINE_FAST_GROUPS "X25519:P-256"
-#define ENGINE_GROUPS ENGINE_FAST_GROUPS ":P-384"
+/* The groups for key exchanges that the system allows, as lists for OpenSSL: "x25519:secp256r1". */
+#define ENGINE_LIST_MAX 512
+#define ENGINE_FAST_MAX 4
+struct engine_groups {
+    char fast[ENGINE_LIST_MAX], slow[ENGINE_LIST_MAX];
+    int fast_numbers[ENGINE_FAST_MAX], fast_count;
+};
 
 /* OpenSSL's buffers take 32 KiB for each connection, and half a microsecond to allocate. So only those
  * have them that were used last. A library that cannot be told to free them does so by itself, after
@@ -19,6 +23,7 @@ struct engine_context {
     enum tls_side side;         /* of certificates */
     const struct secrets *keys; /* of the cluster; NULL: certificates */
     SSL_CTX *ssl;
+    struct engine_groups groups;
     BIO_METHOD *method;
     bool can_free_buffers;
     struct engine *warm[ENGINE_WARM_MAX]; /* with buffers; or NULL */
@@ -41,6 +46,9 @@ struct engine {
 
 /* Has `keys` and `ssl` NULL. NULL, with `error` set. */
 struct engine_context *engine_context_new(struct error *error);
+/* For the context's `ssl`, with the versions, ciphers and groups that may be spoken. NULL, with `error`
+ * set. */
+SSL_CTX *engine_ssl_new(struct engine_context *context, struct error *error);
 /* Adds OpenSSL's reason to the error, and forgets it. */
 int engine_blame(struct error *error, int code, const char *what);
 

@@ -14,10 +14,6 @@
 #include "server/base/date.h"
 #include "server/tls/openssl.h"
 
-#define GROUP_P256 0x17 /* RFC 8446, 4.2.7 */
-#define GROUP_X25519 0x1d
-#define CIPHERS_OF_1_2 "ECDHE+AESGCM:ECDHE+CHACHA20"
-
 /* -- Reading certificates ---------------------------------------------------------------------- */
 
 /* OpenSSL would ask for the pass phrase at the terminal. */
@@ -261,37 +257,6 @@ static int on_verified(int is_good, X509_STORE_CTX *store)
     return 0;
 }
 
-/* Whether an extension of the client's hello has this number in its list, which begins at `i`. */
-static bool offers(SSL *ssl, unsigned extension, size_t i, int number)
-{
-    const uint8_t *list;
-    size_t size;
-
-    if (SSL_client_hello_get0_ext(ssl, extension, &list, &size) != 1)
-        return false;
-    for (; i + 1 < size; i += 2)
-        if ((list[i] << 8 | list[i + 1]) == number)
-            return true;
-    return false;
-}
-
-/* A client may offer P-384 first, since some distributions prefer that. It costs a node several times as
- * long as the others, so it is only for clients that know none of them.
- *
- * With TLS 1.2, a session goes on without new keys: whoever learns that of our tickets, which stays the
- * same for months, could read what was recorded before. So there are none. */
-static int on_hello(SSL *ssl, int *alert, void *context)
-{
-    (void)context;
-    *alert = SSL_AD_INTERNAL_ERROR; /* if we refused */
-    if (offers(ssl, TLSEXT_TYPE_supported_groups, 2, GROUP_X25519) ||
-        offers(ssl, TLSEXT_TYPE_supported_groups, 2, GROUP_P256))
-        (void)SSL_set1_groups_list(ssl, ENGINE_FAST_GROUPS);
-    if (!offers(ssl, TLSEXT_TYPE_supported_versions, 1, TLS1_3_VERSION))
-        (void)SSL_set_options(ssl, SSL_OP_NO_TICKET);
-    return SSL_CLIENT_HELLO_SUCCESS;
-}
-
 /* A client that comes again shows no certificate. If the one that it has shown has expired since, it
  * must begin anew, and is refused then. */
 static SSL_TICKET_RETURN on_ticket(SSL *ssl, SSL_SESSION *session, const unsigned char *name,
@@ -335,31 +300,18 @@ static int choose_trusted(SSL_CTX *ssl, enum tls_side side, const struct engine_
     return trust(ssl, authorities, error);
 }
 
-static SSL_CTX *ssl_new(void)
-{
-    SSL_CTX *ssl = SSL_CTX_new(TLS_method());
-
-    if (ssl == NULL)
-        return NULL;
-    (void)SSL_CTX_set_session_cache_mode(ssl, SSL_SESS_CACHE_OFF); /* tickets need no memory */
-    (void)SSL_CTX_set_options(ssl, SSL_OP_NO_RENEGOTIATION);
-    SSL_CTX_set_client_hello_cb(ssl, on_hello, NULL);
-    (void)SSL_CTX_set_session_ticket_cb(ssl, NULL, on_ticket, NULL);
-    if (SSL_CTX_set_min_proto_version(ssl, TLS1_2_VERSION) == 1 &&
-        SSL_CTX_set_cipher_list(ssl, CIPHERS_OF_1_2) == 1 &&
-        SSL_CTX_set1_groups_list(ssl, ENGINE_GROUPS) == 1 && SSL_CTX_set_num_tickets(ssl, 1) == 1)
-        return ssl;
-    SSL_CTX_free(ssl);
-    return NULL;
-}
-
 int engine_certify(struct engine_context *context, const struct engine_papers *papers,
                    struct error *error)
 {
-    SSL_CTX *ssl = ssl_new();
-    int code = ssl == NULL ? engine_blame(error, -ENOTSUP, "cannot use TLS 1.2") : 0;
+    SSL_CTX *ssl = engine_ssl_new(context, error);
+    int code = 0;
 
-    if (code == 0 && papers->certificate.text != NULL)
+    if (ssl == NULL)
+        return -ENOTSUP;
+    (void)SSL_CTX_set_options(ssl, SSL_OP_NO_RENEGOTIATION); /* these cannot fail */
+    (void)SSL_CTX_set_session_ticket_cb(ssl, NULL, on_ticket, NULL);
+    (void)SSL_CTX_set_num_tickets(ssl, 1);
+    if (papers->certificate.text != NULL)
         code = use_identity(ssl, papers, error);
     if (code == 0)
         code = choose_trusted(ssl, context->side, papers, error);

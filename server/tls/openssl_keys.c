@@ -4,16 +4,13 @@
  * SHA-256. The dialling node offers its first key by name, and the other one looks among all that it
  * has. Neither has a certificate, and neither takes one: without a common key, no handshake ends.
  *
- * One cipher suite, since a key of TLS 1.3 belongs to one hash; OpenSSL would refuse it with the
- * others. There are no tickets: a connection would go on with a key that was removed. */
-#include <errno.h>
+ * There are no tickets: a connection would go on with a key that was removed. */
 #include <openssl/crypto.h>
 #include <openssl/evp.h>
 #include <string.h>
 
 #include "server/tls/openssl.h"
 
-#define SUITE "TLS_AES_128_GCM_SHA256"
 #define NAME_SIZE 16 /* of it, this much is shown */
 
 /* What a line of the file is used for: two uses must not have the same bytes. */
@@ -37,13 +34,13 @@ static bool name_key(const char *line, size_t size, uint8_t name[ENGINE_NAME_SIZ
 /* Tells OpenSSL the key in its form for that, a session. NULL: out of memory. */
 static SSL_SESSION *make_session(SSL *ssl, const char *line, size_t size)
 {
-    static const uint8_t suite[] = { 0x13, 0x01 }; /* SUITE */
+    const SSL_CIPHER *suite = sk_SSL_CIPHER_value(SSL_get_ciphers(ssl), 0); /* for its hash */
     uint8_t key[ENGINE_NAME_SIZE];
     SSL_SESSION *session = SSL_SESSION_new();
 
     bool is_done = session != NULL && derive("raftkv: cluster key", line, size, key) &&
                    SSL_SESSION_set1_master_key(session, key, sizeof key) == 1 &&
-                   SSL_SESSION_set_cipher(session, SSL_CIPHER_find(ssl, suite)) == 1 &&
+                   SSL_SESSION_set_cipher(session, suite) == 1 &&
                    SSL_SESSION_set_protocol_version(session, TLS1_3_VERSION) == 1;
     OPENSSL_cleanse(key, sizeof key);
     if (is_done)
@@ -67,7 +64,7 @@ static int on_offer(SSL *ssl, const EVP_MD *digest, const unsigned char **name, 
     const char *line;
     size_t at = 0, size;
 
-    (void)digest; /* there is one suite, and so one hash */
+    (void)digest; /* all suites have the same hash */
     if (!secrets_next(keys_of(ssl), &at, &line, &size) || !name_key(line, size, engine->name))
         return 0;
     *name = engine->name;
@@ -96,17 +93,6 @@ static int on_find(SSL *ssl, const unsigned char *name, size_t name_size, SSL_SE
     return 1;
 }
 
-static bool set_up(SSL_CTX *context)
-{
-    (void)SSL_CTX_set_session_cache_mode(context, SSL_SESS_CACHE_OFF);
-    SSL_CTX_set_psk_use_session_callback(context, on_offer);
-    SSL_CTX_set_psk_find_session_callback(context, on_find);
-    return SSL_CTX_set_min_proto_version(context, TLS1_3_VERSION) == 1 &&
-           SSL_CTX_set_ciphersuites(context, SUITE) == 1 &&
-           SSL_CTX_set1_groups_list(context, ENGINE_GROUPS) == 1 &&
-           SSL_CTX_set_num_tickets(context, 0) == 1;
-}
-
 struct engine_context *engine_cluster_new(const struct secrets *keys, struct error *error)
 {
     struct engine_context *context = engine_context_new(error);
@@ -114,12 +100,14 @@ struct engine_context *engine_cluster_new(const struct secrets *keys, struct err
     if (context == NULL)
         return NULL;
     context->keys = keys;
-    context->ssl = SSL_CTX_new(TLS_method());
-    if (context->ssl != NULL && set_up(context->ssl)) {
-        SSL_CTX_set_app_data(context->ssl, context);
-        return context;
+    context->ssl = engine_ssl_new(context, error);
+    if (context->ssl == NULL) {
+        engine_context_free(context);
+        return NULL;
     }
-    engine_blame(error, -ENOTSUP, "cannot use TLS 1.3 with " SUITE " and " ENGINE_GROUPS);
-    engine_context_free(context);
-    return NULL;
+    SSL_CTX_set_app_data(context->ssl, context);
+    SSL_CTX_set_psk_use_session_callback(context->ssl, on_offer);
+    SSL_CTX_set_psk_find_session_callback(context->ssl, on_find);
+    (void)SSL_CTX_set_num_tickets(context->ssl, 0); /* cannot fail */
+    return context;
 }

@@ -60,7 +60,8 @@ void tls_free(struct tls *tls); /* accepts NULL; does not close the socket */
 
 /* Like os_recv() and os_sendv(). -EKEYREJECTED: the other side has none of our keys, or one of the
  * sides does not accept the other's certificate. -EPROTO: it does not speak TLS as it should, or its
- * bytes were changed on their way. */
+ * bytes were changed on their way. -EPROTONOSUPPORT: a node that dials us has no cipher or group in
+ * common with this system. */
 ptrdiff_t tls_recv(struct tls *tls, void *bytes, size_t size);
 ptrdiff_t tls_sendv(struct tls *tls, const struct iovec *parts, int part_count);
 

@@ -7,8 +7,8 @@ system_tests = ['admin', 'admin_access', 'backup', 'churn', 'client_tls', 'clien
   'recover', 'redirect', 'redis', 'redis_clients', 'refused', 'released', 'repair', 'restored', 'scripts',
   'secrets', 'secure',
   'session', 'signals', 'snapshot',
-  'spawner', 'status', 'strangers', 'sync', 'thin_link', 'tls', 'trouble', 'twin', 'users', 'visibility', 'waits',
-  'watch']
+  'spawner', 'status', 'strangers', 'sync', 'thin_link', 'tls', 'tls_policy', 'trouble', 'twin', 'users', 'visibility',
+  'waits', 'watch']
 run_alone = ['clients', 'failover', 'idle', 'large', 'lease', 'limits', 'outcome', 'pipeline', 'sync']
 run_first = ['admin', 'full_disk', 'hostile', 'identity', 'network', 'released', 'twin'] # the longest
 # For leaderless_test.py: with it, a node's disk is slow.

@@ -419,8 +419,9 @@ START_TEST(who_was_dialled_does_nothing_before_it_reads)
     char user[TLS_USER_MAX], byte;
     struct pair pair;
 
+    struct tls_context *one = cluster_of(KEY_A), *other = cluster_of(KEY_A);
     begun = 0;
-    pair_open(&pair, KEY_A, KEY_A);
+    pair_connect(&pair, one, other);
     struct tls *dialled = pair.ends[1].tls;
     ck_assert(!tls_is_open(dialled) && !tls_look_for_end(dialled) && !tls_user(dialled, user));
     ck_assert_int_eq(tls_sendv(dialled, &(struct iovec){ "x", 1 }, 1), -EAGAIN);
