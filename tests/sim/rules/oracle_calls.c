@@ -34,7 +34,8 @@ static const struct {
 /* False: no client asks for that. */
 static bool find_meaning(const struct kv_call *call, struct meaning *meaning)
 {
-    const bool is_of_field = call->opcode == KV_CALL_HSET || call->opcode == KV_CALL_HDEL;
+    const bool is_of_field = call->opcode == KV_CALL_HGET || call->opcode == KV_CALL_HSET ||
+                             call->opcode == KV_CALL_HDEL;
     const uint16_t allowed = is_of_field ? KV_AS_WORD : KV_AT_FROM_NOW;
     const uint32_t database = is_of_field ? OP_FIELDS : call->database;
     struct kv_argument key = { 0 }, value = { 0 };
