@@ -182,11 +182,12 @@ static void carry_out(struct node *node, const struct raft_event *event,
         node_depose(node); /* the entries may replace ours */
     if (effects->save_vote)
         node_save_vote(node);
-    if (effects->log_reset) {
+    if (event->type == RAFT_INSTALLED) { /* its entries are not applied, even if the log has them */
         node_miss_entries(node);
         node_miss_waits(node);
-        node_reset_log(node);
     }
+    if (effects->log_reset)
+        node_reset_log(node);
     if (effects->noop)
         keep_noop(node);
     else if (effects->first != 0 && event->type == RAFT_APPEND)

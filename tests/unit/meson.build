@@ -74,6 +74,7 @@ unit_tests = {
   'node_awaited': [node_requests_lib, kv_lib, leaf_lib],
   'node_clock': [node_lib],
   'node_image': [storage_fixture, node_snapshots_lib, node_members_lib, storage_libs, kv_lib],
+  'node_outcomes': [node_libs, tls_engine_lib, os_lib],
   'node_terms': [node_members_lib],
   'options': [config_lib, leaf_lib, os_lib],
   'os_linux': [os_lib],

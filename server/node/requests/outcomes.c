@@ -27,7 +27,7 @@ static void end_answer(struct node_lane *lane, size_t before)
     struct node_forwarded *next = node_lane_at(lane, lane->seen);
 
     next->outcome = FORWARDED_ANSWERED;
-    if (lane->kept.size > LANE_KEPT_BYTES_MAX) {
+    if (lane->kept.size > LANE_KEPT_BYTES_MAX && lane->kept.size - before > LANE_SHORT_BYTES_MAX) {
         next->outcome = next->is_write ? FORWARDED_MUTE : FORWARDED_REFUSED;
         lane->kept.size = before;
     }
@@ -86,8 +86,8 @@ static void pass_over(struct node *node, struct node_lane *lane)
 
     if (!next->is_write && lane == &node->deposed.lanes[DEPOSED_SCRIPTS])
         keep_own_answer(lane);
-    else if (next->is_write && lane->seen < lane->missed)
-        next->outcome = FORWARDED_MISSED;
+    else if (lane->seen < lane->missed) /* a read could see later writes of its connection */
+        next->outcome = next->is_write ? FORWARDED_MISSED : FORWARDED_REFUSED;
     else if (!may_read || !read_now(node, lane))
         next->outcome = FORWARDED_REFUSED;
     pass_seen(lane);
@@ -153,6 +153,20 @@ static void apply_next(struct node *node, struct node_lane *lane, const struct k
     pass_seen(lane);
 }
 
+/* Whether the command is of a program that has written nothing, and only moves the log clock. A leader
+ * of release 0.2.0 gives it the request's identity, though it has no answer. */
+static bool only_moves_clock(const struct kv_command *command)
+{
+    const struct kv_call call = kv_command_call(command);
+    struct kv_argument item;
+    struct kv_call only;
+    size_t offset = 0;
+
+    return call.opcode == KV_CALL_TOGETHER && call.count == 1 &&
+           kv_call_next(&call, &offset, &item) && kv_call_decode(item.bytes, item.size, &only) &&
+           only.opcode == KV_CALL_SAY;
+}
+
 /* Finds the lane that has the command, and its number there. */
 static struct node_lane *find_forwarded(struct node *node, uint64_t term,
                                         const struct kv_command *command, uint64_t *number)
@@ -194,7 +208,7 @@ bool node_apply_forwarded(struct node *node, struct raft_pos pos, uint32_t place
                                  ? find_forwarded(node, pos.term, command, &number)
                                  : find_deposed(node, pos, place, &number);
 
-    if (lane == NULL)
+    if (lane == NULL || (command->has_identity && only_moves_clock(command)))
         return false;
     while (lane->seen < number)
         pass_over(node, lane);

@@ -26,7 +26,8 @@
  * An answer may be on its way while its command is applied here, and the leader may die in between.
  * So this node keeps its own answer until the leader's is complete, and passes on one of the two. A
  * read is answered from this store as it is before the next write of its stream: that entry is
- * newer than the read. So is a script, if it only reads.
+ * newer than the read. So is a script that writes nothing, which has no identity in the log. But a
+ * snapshot may have brought later writes of the same connection: reads from before it are refused.
  *
  * What remains unknown: a request that a snapshot may cover, and one that is doubted for
  * NODE_DOUBT_MS, because no entry of a new leader comes. */
@@ -41,8 +42,10 @@
 struct node;
 
 #define NODE_DOUBT_MS 5000u
-/* Answers that are kept. Beyond this, only whether a request has taken effect is known. */
+/* Answers that are kept. Beyond this, only short ones are, such as OK or a number, so that the long
+ * answers of one client do not cost others theirs. Of the rest, only the outcome is known. */
 #define LANE_KEPT_BYTES_MAX (8u << 20)
+#define LANE_SHORT_BYTES_MAX 256u
 
 /* If the command, at `place` (from 0) in the entry at `pos`, is a request that this node has
  * forwarded and not answered, or had taken as the leader (deposed.h): applies it, keeps the answer,

@@ -272,8 +272,9 @@ bool node_read_by_script(struct node *node, const struct client *client,
     return has_read;
 }
 
-/* Whether the program may have treated keys as expired that are still alive by the store's
- * clock. */
+/* Whether the program may have treated keys as expired that are still alive by the store's clock.
+ * Then it needs an entry even if it writes nothing, to move the log clock. Otherwise other clients
+ * could still see keys after the program has answered that they have expired. */
 static bool has_seen_ahead(const struct node *node)
 {
     struct kv_stats stats;
@@ -283,26 +284,19 @@ static bool has_seen_ahead(const struct node *node)
 }
 
 /* Another node's client must get its answer even if this leader is lost, so the answer is logged with
- * the writes (outcomes.h).
- *
- * A program that writes nothing may need an entry too: it moves the log clock to that of the program.
- * Otherwise other clients could still see keys after the program has answered that they have
- * expired. */
-static void log_more(struct node *node, const struct client *client, const struct buffer *answer)
+ * the writes (outcomes.h). */
+static void log_answer(struct node *node, const struct client *client, const struct buffer *answer)
 {
     const struct node_program *program = &node->scripts.program;
 
-    if (program->count == 0 && has_seen_ahead(node))
-        node_log_saying(node, (const uint8_t *)"", 0);
-    else if (program->count > 0 && client_is_stream(client) &&
-             answer->size <= SCRIPT_LOGGED_BYTES_MAX &&
-             program->argument_count + 2 <= KV_CALL_ARGUMENTS_MAX &&
-             !node_is_full_for(node, KV_CALL_HEADER_SIZE + answer->size, &program->cost))
+    if (client_is_stream(client) && answer->size <= SCRIPT_LOGGED_BYTES_MAX &&
+        program->argument_count + 2 <= KV_CALL_ARGUMENTS_MAX &&
+        !node_is_full_for(node, KV_CALL_HEADER_SIZE + answer->size, &program->cost))
         node_log_saying(node, buffer_front(answer), answer->size);
 }
 
 /* Makes one command of the program's writes. */
-static void make_command(struct node *node, const struct client *client, struct kv_command *command)
+static void make_command(struct node *node, struct kv_command *command)
 {
     struct node_scripts *scripts = &node->scripts;
     const struct node_program *program = &scripts->program;
@@ -316,7 +310,6 @@ static void make_command(struct node *node, const struct client *client, struct 
     assert(error == NULL); /* each call is valid, and the sum is within the limits */
     (void)error;
     *command = kv_command_of(&scripts->scratch.call);
-    node_identify(client, command);
 }
 
 /* Adds the operation with the answer. In front of it is the request, with its size first
@@ -399,11 +392,15 @@ enum client_verdict node_take_script(struct node *node, struct client *client,
     if (is_over) {
         scripts->program.count = 0;
         client_note_limit(client, &request->call, scripts->program.budget.reached);
-    } else {
-        log_more(node, client, &answer);
+    } else if (scripts->program.count > 0) {
+        log_answer(node, client, &answer);
+        make_command(node, &command);
+        node_identify(client, &command);
+    } else if (has_seen_ahead(node)) {
+        /* Without the request's identity, which would say that it has written (outcomes.h). */
+        node_log_saying(node, (const uint8_t *)"", 0);
+        make_command(node, &command);
     }
-    if (scripts->program.count > 0)
-        make_command(node, client, &command);
     wait_for_answer(node, client, request, scripts->program.count > 0 ? &command : NULL, &answer);
     if (scripts->program.count > 0)
         node_serve_behind(node, command.call);
