@@ -206,7 +206,7 @@ void client_begin_wait(struct client *client);
 bool client_is_gone(const struct client *client);
 /* For answers in pieces: pass them to this listener, then call client_complete(), or
  * client_answer() for the current request, with a NULL reply. Values
- * must stay valid until then. */
+ * must stay valid until then. If they are not one whole answer, the connection is closed. */
 struct kv_listener client_listener(struct client *client);
 
 /* Logs that a command of this client was refused with `error`, once for each command

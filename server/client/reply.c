@@ -140,22 +140,47 @@ static void put_piece(struct client *client, const struct relay_piece *piece)
         client_put_bytes(client, &bytes);
 }
 
-/* Ends an answer in pieces. */
-static void end_told(struct client *client)
+/* Only the order tells a client which answer is whose. After one that is missing, cut short or
+ * double, it would take each for that of another request. */
+static void close_unanswered(struct client *client)
+{
+    client_close_later(client, "a request has no whole answer: please report this bug", NULL);
+}
+
+/* Ends an answer in pieces. The node that gets them by a stream checks them for its client. */
+static void end_told(struct client *client, bool noreply)
 {
     struct clients *clients = client->clients;
-    bool is_whole = clients->piece_count > 0;
+    bool is_collected = clients->piece_count > 0;
 
     clients->piece_count = 0;
-    if (is_whole) {
+    if (is_collected) {
         const struct reply reply = text_reply_of(clients->pieces);
         client_put_reply(client, &reply);
     } else if (client->session != NULL) {
+        if (client->session->answers_told != (noreply ? 0 : 1))
+            close_unanswered(client);
+        client->session->answers_told = 0;
         session_end_told(client);
-    } else if (client_is_stream(client) && !client->is_closing) {
+    } else if (client_is_stream(client)) {
         put_piece(client, &(struct relay_piece){ .kind = RELAY_END });
         client_end_reply(client);
+    } else if (!noreply) {
+        close_unanswered(client);
     }
+}
+
+/* `reply` NULL: the answer was told in pieces. */
+static void end_answer(struct client *client, bool noreply, const struct reply *reply)
+{
+    if (client->users_known == USERS_ASKED)
+        client_hear_users(client, reply);
+    else if (reply == NULL)
+        end_told(client, noreply);
+    else if (client->session != NULL && client->session->answers_told != 0)
+        close_unanswered(client);
+    else if (!noreply)
+        client_put_reply(client, reply);
 }
 
 void client_put_reply(struct client *client, const struct reply *reply)
@@ -208,6 +233,23 @@ static void collect(void *context, const struct kv_answer *answer)
         clients->pieces[clients->piece_count++] = fits(client, answer) ? *answer : too_large;
 }
 
+/* How many answers the piece announces as its parts. */
+static uint64_t parts_of(const struct kv_answer *answer)
+{
+    switch (answer->type) {
+    case KV_ANSWER_MAP:
+        return 2 * (uint64_t)answer->number;
+    case KV_ANSWER_ARRAY:
+    case KV_ANSWER_PAIRS:
+    case KV_ANSWER_PAIR:
+    case KV_ANSWER_STREAMS:
+    case KV_ANSWER_STREAM:
+        return (uint64_t)answer->number;
+    default:
+        return 0;
+    }
+}
+
 static void tell(void *context, const struct kv_answer *answer)
 {
     struct client *client = context;
@@ -216,10 +258,12 @@ static void tell(void *context, const struct kv_answer *answer)
         return;
     if (!fits(client, answer))
         answer = &too_large;
-    if (client_is_stream(client))
+    if (client_is_stream(client)) {
         put_piece(client, &(struct relay_piece){ .kind = RELAY_PIECE, .answer = *answer });
-    else
-        session_tell(client, answer);
+        return;
+    }
+    client->session->answers_told += 1 - parts_of(answer);
+    session_tell(client, answer);
 }
 
 struct kv_listener client_listener(struct client *client)
@@ -232,12 +276,7 @@ struct kv_listener client_listener(struct client *client)
 void client_answer(struct client *client, const struct request *request, const struct reply *reply)
 {
     assert(client->is_open && client->outstanding == 0); /* or it would overtake others */
-    if (client->users_known == USERS_ASKED)
-        client_hear_users(client, reply);
-    else if (reply == NULL)
-        end_told(client);
-    else if (!request->noreply)
-        client_put_reply(client, reply);
+    end_answer(client, request->noreply, reply);
 }
 
 void client_complete(struct client *client, bool noreply, const struct reply *reply)
@@ -255,12 +294,7 @@ void client_complete(struct client *client, bool noreply, const struct reply *re
     client_release_reserved(client, client->reserved_bytes / outstanding);
     if (client->outstanding == 0)
         client->waits_for_all = false;
-    if (client->users_known == USERS_ASKED)
-        client_hear_users(client, reply);
-    else if (reply == NULL)
-        end_told(client);
-    else if (!noreply)
-        client_put_reply(client, reply);
+    end_answer(client, noreply, reply);
     if (client->is_ending)
         client_queue_flush(client);
     client_wake(client);

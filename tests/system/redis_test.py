@@ -767,7 +767,8 @@ def watch_has_the_limits_of_other_commands(build):
     with Cluster(build, 1) as cluster, Resp(cluster.start().client_port) as client:
         for keys, limit in ((["k" * 1025], b"KeyBytes"), (["k" * 70000], b"KeyBytes"), (["k"] * 65537, b"65536 keys")):
             check(limit in client.ask("WATCH", *keys), f"{limit} is named")
-        check(client.ask_all([["MULTI"], ["EXEC"]])[1] == b"*0\r\n", "and nothing is watched")
+            check(client.ask_all([["MULTI"], ["EXEC"]])[1] == b"*-1\r\n", "and the next EXEC runs nothing")
+        check(client.ask_all([["MULTI"], ["EXEC"]])[1] == b"*0\r\n", "the one after it does")
 
 
 SHEBANGS = ["#!lua", "#!lua\nreturn 1", "#!lua flags=\nreturn 1", "#!lua flags=no-writes,no-cluster\nreturn 1",

@@ -2493,6 +2493,112 @@ START_TEST(without_a_leader_a_node_still_says_how_it_is)
 }
 END_TEST
 
+static const struct reply no_leader = { .type = REPLY_ERROR,
+                                        .error = REPLY_UNAVAILABLE,
+                                        .text = "no leader" };
+
+/* The owner answers the only pending request with these pieces, and then with `reply`. */
+static void complete_with(const struct kv_answer *pieces, int count, const struct reply *reply)
+{
+    ck_assert_uint_eq(world.pending_count, 1);
+    struct client *client = world.pending[world.pending_first].client;
+    const struct kv_listener listener = client_listener(client);
+
+    for (int i = 0; i < count; i++)
+        listener.tell(listener.context, &pieces[i]);
+    world.pending_count--;
+    client_complete(client, false, reply);
+}
+
+static const struct {
+    const char *requests;
+    int count;
+    struct kv_answer pieces[2];
+    const struct reply *reply;
+} broken_answers[] = {
+    { .requests = "get a\r\n" },
+    { .requests = "*2\r\n$3\r\nget\r\n$1\r\na\r\n" },
+    { "*2\r\n$3\r\nget\r\n$1\r\na\r\n", 2, { { .type = KV_ANSWER_NULL }, { 0 } }, NULL },
+    { "*2\r\n$4\r\nmget\r\n$1\r\na\r\n", 2, { { .type = KV_ANSWER_MAP, .number = 1 } }, NULL },
+    { "*2\r\n$3\r\nget\r\n$1\r\na\r\n", 1, { { .type = KV_ANSWER_NULL } }, &no_leader },
+};
+
+START_TEST(a_request_without_one_whole_answer_ends_its_connection)
+{
+    world_init(&world, &usual);
+    world.manner = WHEN_TOLD;
+    peer_open(&world, &peer);
+    peer_say(&peer, broken_answers[_i].requests, strlen(broken_answers[_i].requests));
+    await_requests(&world, &peer, 1);
+    complete_with(broken_answers[_i].pieces, broken_answers[_i].count, broken_answers[_i].reply);
+    ck_assert_ptr_nonnull(strstr(world.last_note, "no whole answer"));
+    await_end(&world, &peer);
+    expect_in(&peer, "");
+    peer_close(&peer);
+    world_release(&world);
+}
+END_TEST
+
+static void expect_exec_runs_nothing(const char *refusal)
+{
+    world.manner = AT_ONCE;
+    settle(&world, &peer);
+    ck_assert_msg(peer.in_size > strlen(refusal) && memcmp(peer.in, refusal, strlen(refusal)) == 0,
+                  "WATCH is refused with %s", refusal);
+    const size_t requests = world.requests;
+    expect_talk(&world, &peer, "multi\r\nping\r\nexec\r\n", "+OK\r\n+QUEUED\r\n*-1\r\n");
+    ck_assert_uint_eq(world.requests, requests);
+    peer_say(&peer, "multi\r\nping\r\nexec\r\n", 19); /* the next one runs */
+    await_requests(&world, &peer, requests + 1);
+    peer_close(&peer);
+    world_release(&world);
+}
+
+/* By a reply, or by the store's first piece, as when the rights have changed on the way. */
+START_TEST(exec_runs_nothing_after_a_watch_that_the_node_has_refused)
+{
+    const struct kv_answer piece = { .type = KV_ANSWER_REFUSAL,
+                                     .bytes = (const uint8_t *)"NOPERM changed",
+                                     .size = 14 };
+
+    world_init(&world, &usual);
+    peer_open(&world, &peer);
+    expect_talk(&world, &peer, "ping\r\n", "+PONG\r\n");
+    peer.in_size = 0;
+    world.manner = WHEN_TOLD;
+    peer_say(&peer, "watch a\r\n", 9);
+    await_requests(&world, &peer, 1);
+    complete_with(&piece, _i, _i == 0 ? &no_leader : NULL);
+    expect_exec_runs_nothing(_i == 0 ? "-CLUSTERDOWN" : "-NOPERM");
+}
+END_TEST
+
+static const struct {
+    const char *rule, *request, *refusal;
+} refused_watches[] = {
+    { "-watch", "watch a\r\n", "-NOPERM" },
+    { "resetkeys", "watch a\r\n", "-NOPERM" },
+    { "on", "watch " TEN(TEN("long")) "\r\n", "-ERR" },
+    { "on", "watch\r\n", "-ERR" },
+};
+
+START_TEST(nor_after_one_that_this_layer_has_refused)
+{
+    struct counting counting = { .fill = 0xa5 };
+    const struct kv_allocator allocator = counting_allocator(&counting);
+    struct kv *kv = kv_new(&allocator, (const uint8_t *)"sixteen byte key");
+
+    world_init(&world, &usual);
+    change_user(kv, KV_DEFAULT_USER, refused_watches[_i].rule);
+    peer_open(&world, &peer);
+    expect_talk(&world, &peer, "ping\r\n", "+PONG\r\n");
+    peer.in_size = 0;
+    peer_say(&peer, refused_watches[_i].request, strlen(refused_watches[_i].request));
+    expect_exec_runs_nothing(refused_watches[_i].refusal);
+    kv_free(kv);
+}
+END_TEST
+
 static const struct kv_argument *argument_of(struct kv_argument *argument, const char *text)
 {
     if (text == NULL)
@@ -3148,6 +3254,11 @@ int main(void)
                         OWN_REQUESTS);
     tcase_add_test(tcase, so_are_transactions_subscriptions_and_snapshots);
     tcase_add_loop_test(tcase, without_a_leader_a_node_still_says_how_it_is, 0, OWN_REQUESTS);
+    tcase_add_loop_test(tcase, a_request_without_one_whole_answer_ends_its_connection, 0,
+                        sizeof broken_answers / sizeof broken_answers[0]);
+    tcase_add_loop_test(tcase, exec_runs_nothing_after_a_watch_that_the_node_has_refused, 0, 2);
+    tcase_add_loop_test(tcase, nor_after_one_that_this_layer_has_refused, 0,
+                        sizeof refused_watches / sizeof refused_watches[0]);
     tcase_add_test(tcase, passwords_at_another_port_are_judged_with_those_of_clients);
     tcase_add_test(tcase, who_may_run_info_or_operate_may_read_at_another_port);
     tcase_add_test(tcase, the_text_protocol_tells_who_has_lost_a_right);

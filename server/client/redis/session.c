@@ -295,6 +295,8 @@ static enum step take(struct client *client, const uint8_t *bytes, const struct 
         error = why_not_here(client, command, &memory->scratch);
     if (error == NULL)
         return carry_out(client, command, &input);
+    if (command != NULL && command->answer == session_watch)
+        client->session->is_watch_refused |= input_may_answer(client);
     bool is_exec = command != NULL && command->answer == session_exec;
     return is_exec ? refuse_exec(client, error) : refuse(client, error);
 }

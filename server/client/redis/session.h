@@ -5,7 +5,8 @@
  *
  * WATCH asks the node for the versions of keys, and EXEC sends them with the commands. So the check
  * whether a key has changed is made where the commands are applied, even if the leader has
- * changed. */
+ * changed. Applications do not expect WATCH to fail, and some libraries hide its error. So after a
+ * refused WATCH, EXEC runs nothing. */
 #pragma once
 
 #include "server/base/buffer.h"
@@ -32,6 +33,9 @@ struct session {
     struct resp_progress progress;
     char name[SESSION_NAME_MAX + 1], library[SESSION_NAME_MAX + 1];
 
+    /* Pieces of the node's current answer, less the parts that they announce: 1 when it is whole. */
+    uint64_t answers_told;
+
     size_t whole;    /* minimum size of the current request, so that it is read at once */
     bool is_astray;  /* SELECT has failed, and the client has not yet selected another database */
     bool was_astray; /* between MULTI and EXEC: it was so before */
@@ -39,6 +43,7 @@ struct session {
     uint32_t queued_database; /* between MULTI and EXEC: the database of the next command */
     bool is_in_multi;
     bool is_aborted;            /* a command between MULTI and EXEC was refused */
+    bool is_watch_refused;      /* the next EXEC answers as if a watched key had changed */
     bool has_script;            /* between MULTI and EXEC */
     uint64_t *memory;           /* counter for the memory of these lists, shared by all clients */
     struct session_list queued; /* calls */
@@ -224,5 +229,5 @@ void session_end_multi(struct session *session); /* also forgets the watched key
 enum step session_ask_about(struct client *client, const struct command_input *input,
                             const struct request *request);
 /* While an answer to WATCH or SUBSCRIBE arrives: stores versions, and returns true, since `answer` is
- * not for the client. */
+ * not for the client, unless it is an error that refuses WATCH. */
 bool session_hears(struct session *session, const struct kv_answer *answer);

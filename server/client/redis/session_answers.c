@@ -61,6 +61,7 @@ void session_put_reply(struct client *client, const struct reply *reply)
 
     bool is_muted = session->is_muted;
     session->is_muted = false;
+    session->is_watch_refused |= session->asked.count > 0 && session->on_told == NULL;
     session->asked.count = 0; /* the answer will not arrive */
     if (is_muted)
         return;

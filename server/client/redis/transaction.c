@@ -82,6 +82,7 @@ void session_queue(struct client *client, const struct request *request)
 void session_forget_watched(struct session *session)
 {
     clear(session, &session->watched);
+    session->is_watch_refused = false;
 }
 
 static void forget_queued(struct session *session)
@@ -250,6 +251,11 @@ enum step session_exec(struct client *client, const struct command_input *input)
         session_say_error(client, "EXECABORT Transaction discarded because of previous errors.");
         return STEP_DONE;
     }
+    if (session->is_watch_refused) {
+        session_end_multi(session);
+        session_say(client, KV_ANSWER_NULL_ARRAY);
+        return STEP_DONE;
+    }
     run_all_own(client, input);
     call_begin(input, scratch, KV_CALL_TOGETHER);
     scratch->call.database = 0; /* each of them names its own */
@@ -301,36 +307,38 @@ enum step session_ask_about(struct client *client, const struct command_input *i
     return step;
 }
 
+static enum step refuse_watch(struct client *client, const char *error)
+{
+    client->session->is_watch_refused = true;
+    session_say_error(client, error);
+    return STEP_DONE;
+}
+
 enum step session_watch(struct client *client, const struct command_input *input)
 {
     struct session *session = client->session;
     struct command_scratch *scratch = &client->clients->memory_for_sessions.scratch;
     struct request request = { 0 };
 
-    if (session->is_in_multi) {
+    if (session->is_in_multi) { /* as in Redis, the transaction goes on */
         session_say_error(client, "ERR WATCH inside MULTI is not allowed");
         return STEP_DONE;
     }
     size_t size = session->watched.size;
     for (uint32_t i = 1; i < input->count; i++)
         size += input->arguments[i].size;
-    if (size > WATCHED_BYTES_MAX) {
-        session_say_error(client, "ERR too many keys are watched: EXEC or UNWATCH first");
-        return STEP_DONE;
-    }
+    if (size > WATCHED_BYTES_MAX)
+        return refuse_watch(client, "ERR too many keys are watched: EXEC or UNWATCH first");
     session->on_told = NULL;
     call_begin(input, scratch, KV_CALL_VERSION);
     call_add_all(input, scratch, 1);
     const char *error = call_make(scratch, &request);
-    if (error != NULL) {
-        session_say_error(client, error);
-        return STEP_DONE;
-    }
+    if (error != NULL)
+        return refuse_watch(client, error);
     error = rights_check_call(client->rights, scratch, &request);
     if (error != NULL) {
         session_note_denied(client, "key", &scratch->denied, NULL);
-        session_say_error(client, error);
-        return STEP_DONE;
+        return refuse_watch(client, error);
     }
     return session_ask_about(client, input, &request);
 }
@@ -339,6 +347,12 @@ bool session_hears(struct session *session, const struct kv_answer *answer)
 {
     if (session->asked.count == 0)
         return false;
+    if (session->on_told == NULL &&
+        (answer->type == KV_ANSWER_REFUSAL || answer->type == KV_ANSWER_ERROR)) {
+        session->is_watch_refused = true;
+        session->asked.count = 0;
+        return false;
+    }
     const struct kv_call keys = {
         .count = session->asked.count,
         .arguments = session->asked.bytes,
