@@ -15,6 +15,7 @@
 
 /* How long a fault waits for a node of its role. */
 #define WAIT_NS (5 * S_NS)
+#define RUSH_TRIPS 8   /* before a fault, pipelines make no pause */
 #define EVENT_SLOTS 64 /* an event's argument is class * EVENT_SLOTS + slot */
 
 static uint64_t now_ns(const struct world *world)
@@ -744,11 +745,27 @@ static void fault_event(void *owner, uint64_t argument)
     plan_next(world, fault);
 }
 
+/* Of some requests, one after the other. */
+static uint64_t rush_ns(const struct plan *plan)
+{
+    return RUSH_TRIPS * (2 * plan->delay_max_ns + plan->costs.flush_max_ns);
+}
+
+static void rush_event(void *owner, uint64_t ns)
+{
+    struct world *world = owner;
+
+    if (!world->faults_stopped)
+        pipelines_rush(world->pipelines, ns);
+}
+
 static void plan_next(struct world *world, enum fault fault)
 {
     uint64_t gap = world->plan->gap_ns[fault];
     uint64_t wait = random_between(&world->chance[fault], gap / 2, gap + gap / 2);
+    uint64_t rush = rush_ns(world->plan) < wait ? rush_ns(world->plan) : wait;
 
+    timeline_at(world->timeline, now_ns(world) + wait - rush, rush_event, world, rush);
     timeline_at(world->timeline, now_ns(world) + wait, fault_event, world, fault);
 }
 

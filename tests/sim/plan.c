@@ -13,6 +13,8 @@
 /* Machines beside those that begin the cluster. */
 #define OTHERS_MAX 4
 #define LARGE_STORE_BYTES (128 * 1024)
+/* Of a full store, besides the tables of its databases. */
+#define FULL_STORE_BYTES (256 * 1024)
 /* Of a heartbeat's time: how far away a node is at most, and by how much that varies. */
 #define WAY_PARTS 3
 
@@ -28,7 +30,8 @@ enum purpose {
     PURPOSE_READS,
     PURPOSE_WAYS,
     PURPOSE_SETTINGS,
-    PURPOSE_TLS
+    PURPOSE_TLS,
+    PURPOSE_FEATURES
 };
 
 const struct fault_kind fault_kinds[FAULT_COUNT] = {
@@ -128,14 +131,13 @@ static void draw_node_times(struct random *random, struct config *config)
         random, config->election_ms_min, patience == longest ? longest : (shortest + longest) / 2);
 }
 
-/* In one run of four, all links are encrypted; in another one, those of nodes that both have the key. And in one of two,
- * clients may speak TLS. */
+/* In one run of four, all links are encrypted; in another one, those of nodes that both have the key. */
 static void draw_tls(struct plan *plan, struct random *random)
 {
     struct config *config = &plan->config;
     uint64_t choice = random_below(random, 4);
 
-    plan->workload.is_encrypted = one_in(random, 2);
+    plan->workload.is_encrypted = workload_has(&plan->workload, FEATURE_TLS);
     if (plan->workload.is_encrypted) {
         snprintf(config->certificate_file, sizeof config->certificate_file, PLAN_CERTIFICATE_FILE);
         snprintf(config->certificate_key_file, sizeof config->certificate_key_file,
@@ -313,7 +315,8 @@ static void fit_windows(struct plan *plan)
     /* Each piece costs its receiver a turn: a network of tiny ones carries no large snapshots, and the core
      * may need a node that lags before it can commit anything (L7). */
     uint64_t store = (uint64_t)plan->workload.keys * plan->workload.value_bytes_max;
-    bool is_large = plan->workload.large != 0 || store > LARGE_STORE_BYTES;
+    bool is_large = plan->workload.large != 0 || store > LARGE_STORE_BYTES ||
+                    workload_has(&plan->workload, FEATURE_FULL_STORE);
     if (is_large && plan->piece_max < 4096)
         plan->piece_max = 4096;
     uint64_t carried = plan->window_min * heartbeat_ns / round_trip_ns;
@@ -345,13 +348,61 @@ static void make_heavy(struct plan *plan, struct random *random)
         workload->pipeline_max = 3;
 }
 
-static void draw_workload(struct plan *plan, struct random *random)
+/* One run in four has the text protocol alone, and one in eight has all features. Any two meet in a third of the
+ * runs. A full store refuses much, and comes less often. */
+static uint32_t draw_features(struct random *random)
+{
+    const uint64_t kind = random_below(random, 8);
+    uint32_t features = 0;
+
+    for (uint32_t feature = 1; feature < FEATURES_ALL; feature <<= 1)
+        if (kind == 0 || random_chance(random, feature == FEATURE_FULL_STORE ? 100 : 600))
+            features |= feature;
+    if (kind >= 6)
+        features &= FEATURE_EXPIRY | FEATURE_TLS;
+    return features & FEATURE_FULL_STORE ? features | FEATURE_PIPELINES : features;
+}
+
+/* The clients that speak RESP. */
+static void draw_resp_clients(struct plan *plan, struct random *random)
+{
+    const uint32_t of_transactors =
+        FEATURE_TRANSACTIONS | FEATURE_SCRIPTS | FEATURE_SCANS | FEATURE_COLLECTIONS;
+    struct workload *workload = &plan->workload;
+
+    if ((workload->features & ~(uint32_t)(FEATURE_EXPIRY | FEATURE_TLS)) != 0)
+        workload->resp = (uint32_t)random_between(random, 200, 1000);
+    if ((workload->features & of_transactors) != 0)
+        workload->transactors = (int)random_between(random, 1, 3);
+    if (workload_has(workload, FEATURE_WAITS))
+        workload->workers = (int)random_between(random, 1, 4);
+    if (workload_has(workload, FEATURE_PIPELINES))
+        workload->pipelines = (int)random_between(random, 1, 3);
+    workload->has_users = workload_has(workload, FEATURE_USERS);
+    if (workload->has_users && workload->workers == 0) /* it is they who change users */
+        workload->workers = 1;
+    plan->config.limits.clients += (uint32_t)workload->pipelines;
+}
+
+/* Clients of each kind have databases of their own, and so have users. */
+static void fit_store(struct plan *plan)
+{
+    const struct workload *workload = &plan->workload;
+    const int databases = 2 + 2 * (workload->transactors > 0) + (workload->workers > 0) +
+                          2 * workload_has(workload, FEATURE_COLLECTIONS) + workload->has_users;
+
+    if (workload_has(workload, FEATURE_FULL_STORE))
+        plan->config.limits.store_bytes =
+            (uint64_t)databases * ORACLE_DATABASE_BYTES + FULL_STORE_BYTES;
+}
+
+static void draw_workload(struct plan *plan, uint32_t features, struct random *random)
 {
     struct workload *workload = &plan->workload;
     uint32_t largest = plan->config.limits.value_bytes;
 
     /* A statement for each: the parts of an initialiser have no order. */
-    *workload = (struct workload){ 0 };
+    *workload = (struct workload){ .features = features };
     workload->clients = (int)random_between(random, 1, 6);
     workload->keys = (int)random_between(random, 1, 12);
     workload->get = (uint32_t)random_between(random, 0, 10);
@@ -359,7 +410,7 @@ static void draw_workload(struct plan *plan, struct random *random)
     workload->set = (uint32_t)random_between(random, 1, 10);
     workload->cas = (uint32_t)random_between(random, 0, 10);
     workload->del = (uint32_t)random_between(random, 0, 4);
-    workload->expire = one_in(random, 3) ? 200 : 0;
+    workload->expire = workload_has(workload, FEATURE_EXPIRY) ? 200 : 0;
     workload->value_bytes_max = one_in(random, 8) ? largest : 200;
     workload->pipeline_max = (int)random_between(random, 1, 8);
     workload->think_ns_max = random_between(random, 20, 200) * MS_NS;
@@ -377,16 +428,9 @@ static void draw_workload(struct plan *plan, struct random *random)
     workload->garbage = one_in(random, 4) ? 100 : 0;
     if (workload->large != 0)
         workload->slow_reader = workload->hang_up = 0;
-    bool only_text = one_in(random, 3);
-    uint32_t resp = (uint32_t)random_between(random, 200, 1000);
-    workload->resp = only_text ? 0 : resp;
-    int transactors = (int)random_between(random, 0, 3);
-    workload->transactors = only_text ? 0 : transactors;
-    int workers = (int)random_between(random, 0, 4);
-    workload->workers = only_text ? 0 : workers;
-    workload->has_users = !one_in(random, 3);
+    draw_resp_clients(plan, random);
     if (one_in(random, 2)) /* scans meet buckets that split and merge where there are few */
-        workload->same_slot |= workload->transactors > 0;
+        workload->same_slot |= workload_has(workload, FEATURE_SCANS);
     workload->ttl_s_max = one_in(random, 2) ? 5 : 60; /* to end, or to tell what is left */
 }
 
@@ -487,6 +531,7 @@ void plan_draw(struct plan *plan, uint64_t seed, const struct plan_limits *limit
     struct random ways = random_stream(seed, PURPOSE_WAYS);
     struct random settings = random_stream(seed, PURPOSE_SETTINGS);
     struct random tls = random_stream(seed, PURPOSE_TLS);
+    struct random features = random_stream(seed, PURPOSE_FEATURES);
 
     *plan = (struct plan){ .seed = seed };
     struct config *config = &plan->config;
@@ -500,15 +545,18 @@ void plan_draw(struct plan *plan, uint64_t seed, const struct plan_limits *limit
     draw_times(plan, &cluster);
     draw_differences(plan, &settings);
     draw_limits(plan, &sizes);
-    draw_workload(plan, &workload);
+    draw_workload(plan, draw_features(&features), &workload);
     draw_machines(plan, &machines);
     draw_reads(plan, &reads);
     draw_ways(plan, &ways);
     fit_windows(plan);
     fit_output(plan);
+    fit_store(plan);
     draw_faults(plan, &faults);
     draw_changes(plan, &members);
     plan->duration_ns = random_between(&time, 5, 60) * S_NS;
+    if (plan->workload.pipelines > 0) /* much happens in each second */
+        plan->duration_ns /= 2;
     if (limits->duration_ms != 0 && limits->duration_ms * MS_NS < plan->duration_ns)
         plan->duration_ns = limits->duration_ms * MS_NS;
     bool is_early = one_in(&time, EARLY_ONE_IN) && plan->faults != 0 && !is_slow(plan);

@@ -154,6 +154,16 @@ static void on_exited(void *context, struct machine *machine, int exit_code)
     world_start_later(world, machine->slot, time_to_restart(world));
 }
 
+/* S24. A node closes a connection whose request it cannot answer. To the client, that looks like any fault. */
+static void on_said(void *context, struct machine *machine, const char *line, size_t size)
+{
+    static const char words[] = "no whole answer";
+    struct world *world = context;
+
+    if (memmem(line, size, words, sizeof words - 1) != NULL)
+        trace_fail(world->trace, "S24", "node %d has no answer to a request", machine->slot);
+}
+
 void world_damage(struct world *world, int slot)
 {
     struct world_machine *node = &world->machines[slot];
@@ -393,7 +403,8 @@ static void make_machine(struct world *world, int slot)
                     .before_turn = before_turn,
                     .after_turn = after_turn,
                     .crashed = on_crashed,
-                    .exited = on_exited },
+                    .exited = on_exited,
+                    .said = on_said },
         .user = &node->options,
         .flush_slowness = 1,
         .descriptor_limit = MACHINE_DESCRIPTORS,
@@ -446,6 +457,7 @@ static void make_clients(struct world *world)
     world->listeners = listeners_new(&options);
     world->workers = workers_new(&options);
     world->watchers = watchers_new(&options);
+    world->pipelines = pipelines_new(&options);
 }
 
 static void make_network(struct world *world)
@@ -500,6 +512,7 @@ void world_free(struct world *world)
     listeners_free(world->listeners);
     workers_free(world->workers);
     watchers_free(world->watchers);
+    pipelines_free(world->pipelines);
     resp_sessions_free(world->resp_sessions);
     sessions_free(world->sessions);
     admin_free(world->admin);
@@ -584,6 +597,7 @@ static void start_all(struct world *world)
     listeners_start(world->listeners);
     workers_start(world->workers);
     watchers_start(world->watchers);
+    pipelines_start(world->pipelines);
 }
 
 static void sum_up(struct world *world, struct run_result *result)

@@ -105,7 +105,8 @@ static bool clients_idle(struct world *world, uint32_t core)
 {
     (void)core;
     return sessions_idle(world->sessions) && resp_sessions_idle(world->resp_sessions) &&
-           listeners_idle(world->listeners) && workers_idle(world->workers);
+           listeners_idle(world->listeners) && workers_idle(world->workers) &&
+           pipelines_idle(world->pipelines);
 }
 
 static bool listeners_are_told(struct world *world, uint32_t core)
@@ -535,6 +536,7 @@ void world_end(struct world *world)
     resp_sessions_stop(world->resp_sessions);
     listeners_stop(world->listeners);
     workers_stop(world->workers);
+    pipelines_stop(world->pipelines);
     require(world,
             run_until_holds(world, clients_idle, core,
                             world->plan->workload.timeout_ns + ANSWER_NS_MAX),

@@ -4,6 +4,7 @@
 #include "server/node/node.h"
 #include "tests/sim/clients/admin.h"
 #include "tests/sim/clients/listener.h"
+#include "tests/sim/clients/pipeline.h"
 #include "tests/sim/clients/resp_session.h"
 #include "tests/sim/clients/session.h"
 #include "tests/sim/clients/text_client.h"
@@ -87,6 +88,7 @@ struct world {
     struct listeners *listeners;
     struct workers *workers;
     struct watchers *watchers;
+    struct pipelines *pipelines;
     struct admin *admin;
     struct replayer *replayer;
     struct world_machine machines[LINKS_NODES_MAX];

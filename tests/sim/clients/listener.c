@@ -345,8 +345,8 @@ struct listeners *listeners_new(const struct resp_sessions_options *options)
     if (listeners == NULL)
         abort();
     *listeners = (struct listeners){ .options = *options, .is_stopped = true };
-    if (options->workload->transactors > 0)
-        listeners->count = (int)random_below(&random, LISTENERS_MAX + 1);
+    if (workload_has(options->workload, FEATURE_MESSAGES))
+        listeners->count = (int)random_between(&random, 1, LISTENERS_MAX);
     listeners->members = calloc((size_t)listeners->count + 1, sizeof *listeners->members);
     if (listeners->members == NULL)
         abort();

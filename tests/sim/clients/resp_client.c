@@ -9,13 +9,14 @@
 #include <string.h>
 
 #include "tests/sim/clients/resp_words.h"
+#include "tests/sim/clients/wire.h"
 
 #define READ_SIZE 4096u
 #define TEXT_MAX 2048u
 
 enum asked { ASKED_NOTHING, ASKED_WATCH, ASKED_EXEC, ASKED_SCAN, ASKED_COLLECTIONS };
 
-struct buffer {
+struct bytes {
     uint8_t *bytes;
     size_t size, capacity;
 };
@@ -23,12 +24,15 @@ struct buffer {
 struct resp_client {
     struct resp_client_options options;
     struct net_end *end; /* NULL: there is no connection */
+    struct wire *wire;   /* what encrypts it; or NULL */
     int node;
-    struct buffer out, in;
+    struct bytes out, in;
     size_t handed; /* bytes of `out` that the network has taken */
 
     enum asked asked;
     struct oracle_watch watch; /* count 0: nothing is watched */
+    bool is_watch_refused;     /* since the last EXEC of this connection */
+    bool must_not_run;         /* what is asked is an EXEC after that */
     struct op ops[EXEC_OPS_MAX];
     int op_count;
     int words; /* that come before the answer: to SELECT, MULTI and what follows it */
@@ -54,6 +58,7 @@ void resp_client_free(struct resp_client *client)
         return;
     if (client->end != NULL)
         net_close(client->end);
+    wire_free(client->wire);
     oracle_scan_free(client->scan);
     free(client->out.bytes);
     free(client->in.bytes);
@@ -113,9 +118,12 @@ static void close_connection(struct resp_client *client)
 {
     if (client->end != NULL)
         net_close(client->end);
+    wire_free(client->wire);
     client->end = NULL;
+    client->wire = NULL;
     client->in.size = client->out.size = client->handed = 0;
     client->watch.count = 0;
+    client->is_watch_refused = false;
 }
 
 void resp_client_hang_up(struct resp_client *client)
@@ -212,6 +220,13 @@ static size_t take_word(struct resp_client *client)
     return reply.used;
 }
 
+static void check_not_run(const struct resp_client *client, bool has_run)
+{
+    if (has_run)
+        trace_fail(client->options.trace, "S35",
+                   "client %d: its WATCH was refused, and EXEC has run", client->options.number);
+}
+
 static size_t take_exec(struct resp_client *client, enum exec_end *end)
 {
     struct exec_outcome outcome = { .connection = net_connection(client->end) };
@@ -227,6 +242,10 @@ static size_t take_exec(struct resp_client *client, enum exec_end *end)
     else
         outcome.end =
             reply.kind == TEXT_REPLY_NOT_FOUND ? EXEC_CHANGED : meaning_of(client, &reply);
+    if (client->must_not_run) {
+        check_not_run(client, outcome.end == EXEC_DONE);
+        outcome.end = EXEC_REFUSED;
+    }
     if (outcome.end == EXEC_UNKNOWN)
         oracle_told_unknown(client->options.oracle, client->node, false, client->ops[0].number);
     end_exec(client, &outcome);
@@ -246,6 +265,7 @@ static size_t take_watch(struct resp_client *client, enum exec_end *end)
         oracle_watch_answered(client->options.oracle, &client->watch);
     else
         client->watch.count = 0;
+    client->is_watch_refused |= *end != EXEC_DONE;
     return reply.used;
 }
 
@@ -286,6 +306,12 @@ static size_t take_collections(struct resp_client *client, enum exec_end *end)
 
     if (size == 0)
         return 0;
+    if (client->must_not_run && *bytes == '*') {
+        check_not_run(client, bytes[1] != '-');
+        *end = EXEC_REFUSED;
+        oracle_collections_ended(oracle, client->request, *end);
+        return size;
+    }
     if (*bytes != '-' && *bytes != 'E') {
         oracle_collections_answered(oracle, client->request, bytes, size);
         return size;
@@ -353,7 +379,7 @@ static void take_replies(struct resp_client *client)
 
 /* -- The connection ------------------------------------------------------------------------------ */
 
-static void reserve(struct buffer *buffer, size_t size)
+static void reserve(struct bytes *buffer, size_t size)
 {
     if (buffer->size + size <= buffer->capacity)
         return;
@@ -367,7 +393,8 @@ static void receive(struct resp_client *client)
 {
     for (;;) {
         reserve(&client->in, READ_SIZE);
-        ptrdiff_t count = net_recv(client->end, client->in.bytes + client->in.size, READ_SIZE);
+        ptrdiff_t count =
+            wire_recv(client->wire, client->end, client->in.bytes + client->in.size, READ_SIZE);
         if (count == -EAGAIN)
             break;
         if (count <= 0) {
@@ -387,7 +414,7 @@ static void send_out(struct resp_client *client)
     while (client->handed < client->out.size) {
         struct iovec part = { client->out.bytes + client->handed,
                               client->out.size - client->handed };
-        ptrdiff_t count = net_sendv(client->end, &part, 1);
+        ptrdiff_t count = wire_sendv(client->wire, client->end, &part, 1);
         if (count <= 0)
             return; /* full, or lost: both are heard of */
         client->handed += (size_t)count;
@@ -406,6 +433,8 @@ static void on_change(void *owner, struct net_end *end)
     }
     send_out(client);
     receive(client);
+    if (wire_has_opened(client->wire, client->end))
+        send_out(client);
 }
 
 void resp_client_turn_to(struct resp_client *client, int node, uint16_t port)
@@ -415,6 +444,8 @@ void resp_client_turn_to(struct resp_client *client, int node, uint16_t port)
         return;
     close_connection(client);
     client->node = node;
+    if (client->options.is_encrypted)
+        client->wire = wire_new();
     client->end = net_connect(client->options.net, LINKS_CLIENTS, node, port, on_change, client);
 }
 
@@ -485,6 +516,13 @@ static void say_key(struct resp_client *client, const char *key)
     say(client, "%s", text);
 }
 
+static void say_exec(struct resp_client *client)
+{
+    say(client, "*1\r\n$4\r\nEXEC\r\n");
+    client->must_not_run = client->is_watch_refused;
+    client->is_watch_refused = false;
+}
+
 static void begin(struct resp_client *client, enum asked asked, uint32_t database)
 {
     assert(client->asked == ASKED_NOTHING);
@@ -492,6 +530,7 @@ static void begin(struct resp_client *client, enum asked asked, uint32_t databas
     client->asked = asked;
     client->out.size = client->handed = 0;
     client->words = 0;
+    client->must_not_run = false;
     say_select(client, database);
 }
 
@@ -524,7 +563,7 @@ void resp_client_exec(struct resp_client *client, const struct op *ops, int coun
             say_select(client, op_database(ops[i].key));
         say_op(client, &ops[i]);
     }
-    say(client, "*1\r\n$4\r\nEXEC\r\n");
+    say_exec(client);
     oracle_exec_asked(client->options.oracle, ops, count, &client->watch);
     send_out(client);
 }
@@ -702,7 +741,7 @@ void resp_client_ask_collections(struct resp_client *client,
     for (int i = 0; i < request->count && request->way != COLLECTIONS_IN_SCRIPT; i++)
         say_command(client, request->commands[i]);
     if (is_exec) {
-        say_command(client, "EXEC");
+        say_exec(client);
         client->words += 1 + request->count;
     }
     oracle_collections_asked(client->options.oracle, request);

@@ -20,6 +20,7 @@ struct resp_client_options {
     struct trace *trace;
     struct oracle *oracle;
     int number; /* as in struct op */
+    bool is_encrypted;
     /* Of WATCH and SCAN the ends are the same, without EXEC_CHANGED. */
     void (*ended)(void *context, enum exec_end end);
     void *context;

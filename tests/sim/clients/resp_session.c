@@ -173,24 +173,41 @@ static void ask_collections(struct transactor *transactor)
     resp_client_ask_collections(transactor->client, &request);
 }
 
+static bool draws(struct transactor *transactor, enum feature feature, uint32_t per_mille)
+{
+    return workload_has(transactor->sessions->options.workload, feature) &&
+           random_chance(&transactor->random, per_mille);
+}
+
+/* False: nothing was drawn. */
+static bool try_to_ask(struct transactor *transactor)
+{
+    const uint32_t scans = resp_client_scans(transactor->client) ? GO_ON_PER_MILLE : SCAN_PER_MILLE;
+
+    if (draws(transactor, FEATURE_COLLECTIONS, COLLECTIONS_PER_MILLE)) {
+        ask_collections(transactor);
+    } else if (draws(transactor, FEATURE_SCANS, scans)) {
+        uint64_t count = random_between(&transactor->random, 1, SCAN_KEYS_MAX);
+        resp_client_scan(transactor->client, draw_database(transactor), count);
+    } else if (draws(transactor, FEATURE_SCRIPTS, SCRIPT_PER_MILLE)) {
+        eval(transactor);
+    } else if (draws(transactor, FEATURE_TRANSACTIONS, WATCH_PER_MILLE)) {
+        watch(transactor);
+    } else if (draws(transactor, FEATURE_TRANSACTIONS, 1000)) {
+        exec(transactor);
+    } else {
+        return false;
+    }
+    return true;
+}
+
 static void ask(struct transactor *transactor)
 {
-    struct random *random = &transactor->random;
-    bool watches = resp_client_watches(transactor->client);
-    bool scans = resp_client_scans(transactor->client);
-
-    if (!watches && random_chance(random, COLLECTIONS_PER_MILLE)) {
-        ask_collections(transactor);
-    } else if (!watches && random_chance(random, scans ? GO_ON_PER_MILLE : SCAN_PER_MILLE)) {
-        uint64_t count = random_between(random, 1, SCAN_KEYS_MAX);
-        resp_client_scan(transactor->client, draw_database(transactor), count);
-    } else if (!watches && random_chance(random, SCRIPT_PER_MILLE)) {
-        eval(transactor);
-    } else if (!watches && random_chance(random, WATCH_PER_MILLE)) {
-        watch(transactor);
-    } else {
+    if (resp_client_watches(transactor->client))
         exec(transactor);
-    }
+    else
+        while (!try_to_ask(transactor))
+            ;
 }
 
 /* -- Steps --------------------------------------------------------------------------------------- */
@@ -287,6 +304,7 @@ struct resp_sessions *resp_sessions_new(const struct resp_sessions_options *opti
             .trace = options->trace,
             .oracle = options->oracle,
             .number = options->workload->clients + i,
+            .is_encrypted = options->workload->is_encrypted && i % 2 == 0,
             .ended = on_ended,
             .context = transactor,
         };

@@ -11,7 +11,26 @@
 #include "tests/sim/machine/timeline.h"
 #include "tests/sim/rules/oracle.h"
 
+/* What clients do beside requests about single keys. A run has some of it: a feature that is always on keeps
+ * others from their rare states (Groce and others, "Swarm Testing", 2012). */
+enum feature {
+    FEATURE_TRANSACTIONS = 1 << 0,
+    FEATURE_SCRIPTS = 1 << 1,
+    FEATURE_SCANS = 1 << 2,
+    FEATURE_COLLECTIONS = 1 << 3,
+    FEATURE_EXPIRY = 1 << 4,
+    FEATURE_WAITS = 1 << 5,
+    FEATURE_MESSAGES = 1 << 6,
+    FEATURE_CHANGES = 1 << 7,
+    FEATURE_USERS = 1 << 8,
+    FEATURE_TLS = 1 << 9,
+    FEATURE_PIPELINES = 1 << 10,
+    FEATURE_FULL_STORE = 1 << 11, /* StoreBytes is small, and pipelines reach it */
+    FEATURES_ALL = (1 << 12) - 1,
+};
+
 struct workload { /* drawn by the plan */
+    uint32_t features;
     int clients;
     int keys;       /* few: contention; names are "k<number>" */
     bool same_slot; /* all keys in one slot of the store: names are "{s}k<number>" */
@@ -20,7 +39,7 @@ struct workload { /* drawn by the plan */
     uint32_t ttl_s_max;
     uint32_t noreply; /* per mille of writes */
     uint32_t value_bytes_max;
-    bool is_encrypted;     /* half of the connections of the text protocol */
+    bool is_encrypted;     /* half of the connections */
     uint32_t large;        /* per mille of values that are not small; 0: 100 */
     int pipeline_max;      /* requests under way on one connection */
     uint64_t think_ns_max; /* between requests */
@@ -30,8 +49,15 @@ struct workload { /* drawn by the plan */
     uint32_t resp;   /* per mille of clients that speak RESP */
     int transactors; /* more clients, which do (resp_session.h) */
     int workers;     /* and some that wait for elements (worker.h) */
+    int pipelines;   /* and some that send all kinds of requests at once (pipeline.h) */
     bool has_users;  /* some log in as users, whose rights others change */
 };
+
+static inline bool workload_has(const struct workload *workload, uint32_t features)
+{
+    return (workload->features & features) == features;
+}
+
 /* The name of a key, from 0 to `keys` - 1. */
 void workload_key(const struct workload *workload, int key, char name[OP_KEY_MAX]);
 

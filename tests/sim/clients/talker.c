@@ -24,7 +24,7 @@ static void send_out(struct talker *talker)
 {
     while (talker->handed < talker->out_size && net_state(talker->end) == NET_OPEN) {
         struct iovec part = { talker->out + talker->handed, talker->out_size - talker->handed };
-        ptrdiff_t count = net_sendv(talker->end, &part, 1);
+        ptrdiff_t count = wire_sendv(talker->wire, talker->end, &part, 1);
         if (count <= 0)
             return;
         talker->handed += (size_t)count;
@@ -40,10 +40,13 @@ static void on_change(void *owner, struct net_end *end)
     if (net_state(end) == NET_OPEN)
         send_out(talker);
     while (talker->end != NULL) {
-        ptrdiff_t count =
-            net_recv(talker->end, talker->in + talker->in_size, TALKER_IN_SIZE - talker->in_size);
-        if (count == -EAGAIN)
+        ptrdiff_t count = wire_recv(talker->wire, talker->end, talker->in + talker->in_size,
+                                    TALKER_IN_SIZE - talker->in_size);
+        if (count == -EAGAIN) {
+            if (wire_has_opened(talker->wire, talker->end))
+                send_out(talker);
             return;
+        }
         if (count <= 0) {
             const bool was_sent = talker->handed == talker->out_size;
             talker->is_at_end = count == 0;
@@ -62,6 +65,8 @@ void talker_connect(struct talker *talker, int node)
 
     talker->node = node;
     talker->is_at_end = false;
+    if (options->workload->is_encrypted && talker->connections++ % 2 == 0)
+        talker->wire = wire_new();
     talker->end = net_connect(options->net, LINKS_CLIENTS, node, options->servers[node].client_port,
                               on_change, talker);
 }
@@ -76,13 +81,15 @@ void talker_say(struct talker *talker, const char *text)
 void talker_leave(struct talker *talker)
 {
     if (talker->end != NULL && net_state(talker->end) == NET_OPEN)
-        net_shutdown(talker->end);
+        wire_shutdown(talker->wire, talker->end);
 }
 
 void talker_hang_up(struct talker *talker)
 {
     if (talker->end != NULL)
         net_close(talker->end);
+    wire_free(talker->wire);
     talker->end = NULL;
+    talker->wire = NULL;
     talker->in_size = talker->out_size = talker->handed = 0;
 }

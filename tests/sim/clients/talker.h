@@ -1,10 +1,12 @@
-/* A simulated connection that speaks RESP: it sends text, and passes on whole values. */
+/* A simulated connection that speaks RESP: it sends text, and passes on whole values. Where the workload has
+ * TLS, every other one is encrypted. */
 #pragma once
 
 #include "tests/sim/clients/resp_session.h"
+#include "tests/sim/clients/wire.h"
 
 #define TALKER_IN_SIZE 65536u
-#define TALKER_OUT_SIZE 512u
+#define TALKER_OUT_SIZE 8192u
 
 struct talker {
     const struct resp_sessions_options *options;
@@ -15,6 +17,8 @@ struct talker {
     void (*on_closed)(void *owner, bool was_sent);
 
     struct net_end *end; /* NULL: there is no connection */
+    struct wire *wire;   /* what encrypts it; or NULL */
+    uint32_t connections;
     int node;
     char out[TALKER_OUT_SIZE];
     size_t out_size, handed;

@@ -179,8 +179,8 @@ struct watchers *watchers_new(const struct resp_sessions_options *options)
     if (watchers == NULL)
         abort();
     *watchers = (struct watchers){ .options = *options, .is_stopped = true };
-    if (options->workload->workers > 0)
-        watchers->count = (int)random_below(&random, WATCHERS_MAX + 1);
+    if (workload_has(options->workload, FEATURE_CHANGES))
+        watchers->count = (int)random_between(&random, 1, WATCHERS_MAX);
     for (int i = 0; i < watchers->count; i++) {
         struct watcher *watcher = &watchers->members[i];
         watcher->all = watchers;

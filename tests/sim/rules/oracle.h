@@ -1,6 +1,6 @@
 /* The oracle: sees everything that happens in a simulated cluster, keeps what has been true (the
  * ledger of committed entries and the state that follows from it), and ends the run by trace_fail()
- * at the first broken rule. The rules are S1-S20, S22, S24, S25, S27 to S33 of the list in tests/sim/README.md.
+ * at the first broken rule. The rules are S1-S20, S22, S24, S25, S27 to S34 of the list in tests/sim/README.md.
  *
  * It believes no node: what is durable it is told by the disk (not by Raft), what a client was told
  * by the client.
@@ -22,12 +22,16 @@
 
 struct oracle; /* opaque */
 
+/* About what the tables of a database take, from its first key on. */
+#define ORACLE_DATABASE_BYTES (600u << 10)
+
 struct oracle_options {
     int node_count;
     int first_count; /* of them, with whom the cluster begins, and who vote; 0: all */
     uint32_t ids[RAFT_VOTERS_MAX];
     struct trace *trace;
     const struct timeline *timeline; /* for S25 and S27; NULL: these are off */
+    uint64_t store_bytes;            /* of all nodes, for S34; 0: it is off */
     bool values_by_op;               /* each value is op_value() of its op */
 };
 
@@ -177,6 +181,12 @@ void oracle_collections_answered(struct oracle *oracle, uint64_t number, const u
 void oracle_collections_ended(struct oracle *oracle, uint64_t number, enum exec_end end);
 /* The node says that the outcome is unknown (S29). */
 void oracle_collections_unknown(const struct oracle *oracle, int node, uint64_t number);
+
+/* Keys with these words in their names, in this database, are checked by their clients (clients/pipeline.h). */
+#define PIPELINE_MARK "piped:"
+#define PIPELINE_DATABASE 13
+/* Whether the node may say so of what a client that speaks RESP has asked then (S29). */
+bool oracle_may_be_unknown(const struct oracle *oracle, int node, uint64_t asked_ns);
 
 /* Messages, which clients publish with numbers from 1 on. What came of one; returns its place among all that have
  * committed, 0: it has not (S15, S17). */

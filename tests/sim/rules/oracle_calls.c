@@ -249,6 +249,10 @@ void calls_apply(struct oracle *oracle, const struct entry *entry, const struct 
 
     if (!kv_call_decode(command->value, command->value_size, &call))
         ledger_fail_entry(oracle, entry, "S8", "holds a call that cannot be read");
+    if (memmem(command->value, command->value_size, PIPELINE_MARK, strlen(PIPELINE_MARK)) != NULL) {
+        calls_apply_to_reference(oracle, &call, NULL);
+        return;
+    }
     if (collections_apply(oracle, entry, command, &call) ||
         elements_apply(oracle, entry, command, &call) || users_apply(oracle, entry, &call))
         return;

@@ -76,7 +76,9 @@ void clock_on_step(struct oracle *oracle, int slot, const struct raft *raft,
     int leader = oracle_slot_of(oracle, raft->leader);
     uint64_t told_ms =
         clock_of_round(&oracle->nodes[leader], raft->term, event->message->append.round);
-    uint64_t least_ms = clock_of(node) - (node->now_ms - node->clock_at_ms) / DRIFT_PART;
+    /* Each heartbeat also takes the part of a millisecond that has begun, and reads bring many in one. */
+    uint64_t taken_ms = (node->now_ms - node->clock_at_ms) / DRIFT_PART + 1;
+    uint64_t least_ms = clock_of(node) > taken_ms ? clock_of(node) - taken_ms : 0;
     bool is_old = node->clock_term == raft->term && told_ms < least_ms;
     if (event->message->append.no_room && told_ms > clock_of(node))
         return; /* it had entries, perhaps, which the node leaves out: then it says no time */

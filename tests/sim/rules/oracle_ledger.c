@@ -270,6 +270,21 @@ static void check_state(struct oracle *oracle, int slot, struct kv *kv)
     node->digest_index = node->applied_index;
 }
 
+/* S34. It shows in a store that was loaded, which shares no pages. Consumer groups may take an eighth more, and a
+ * write that fits may be the first of its database. */
+static void check_memory(const struct oracle *oracle, int slot, const struct kv *kv)
+{
+    const uint64_t limit = oracle->options.store_bytes;
+    struct kv_stats stats;
+
+    kv_stats(kv, &stats);
+    if (limit != 0 && !kv_is_saving(kv) &&
+        stats.memory_bytes > limit + limit / 8 + ORACLE_DATABASE_BYTES)
+        trace_fail(oracle->options.trace, "S34",
+                   "the store of node %d takes %" PRIu64 " bytes, and StoreBytes is %" PRIu64, slot,
+                   stats.memory_bytes, limit);
+}
+
 void oracle_turn_end(struct oracle *oracle, int slot, const struct raft *raft, struct kv *kv,
                      uint64_t applied_index)
 {
@@ -287,8 +302,10 @@ void oracle_turn_end(struct oracle *oracle, int slot, const struct raft *raft, s
                    "; its commit index is %" PRIu64,
                    slot, applied_index, node->applied_index, node->commit_index);
     node->applied_index = applied_index;
-    if (kv != NULL && applied_index != 0 && applied_index != node->digest_index)
-        check_state(oracle, slot, kv);
+    if (kv == NULL || applied_index == 0 || applied_index == node->digest_index)
+        return;
+    check_state(oracle, slot, kv);
+    check_memory(oracle, slot, kv);
 }
 
 /* -- The end ------------------------------------------------------------------------------------- */
@@ -345,7 +362,7 @@ void ledger_check_end(struct oracle *oracle)
     shadow_each(oracle->shadow, check_key, oracle);
     uint64_t in_reference = 0;
     for (uint32_t i = 0; i < COLLECTIONS_DATABASE; i++) /* the model has no others */
-        if (i != ELEMENTS_DATABASE)
+        if (i != ELEMENTS_DATABASE && i != PIPELINE_DATABASE)
             in_reference += count_alive(kv_database(oracle->reference, i));
     uint64_t in_shadow = shadow_count_alive(oracle->shadow);
     if (in_reference != in_shadow)

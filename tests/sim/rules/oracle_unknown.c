@@ -74,6 +74,11 @@ bool unknown_may_be(const struct oracle *oracle, int slot, bool is_text, uint64_
            oracle_now_ns(oracle) - asked_ns >= doubt_ns || has_stalled(oracle, asked_ns);
 }
 
+bool oracle_may_be_unknown(const struct oracle *oracle, int slot, uint64_t asked_ns)
+{
+    return unknown_may_be(oracle, slot, false, asked_ns);
+}
+
 static bool is_too_long(const struct oracle *oracle, const struct asked *asked)
 {
     const struct exec *exec = asked->exec == 0 ? NULL : &oracle->execs[asked->exec - 1];

@@ -75,6 +75,7 @@ static void on_said(void *context, struct machine *machine, const char *line, si
     struct script_node *node = &run->nodes[machine->slot];
     char *kept = node->lines[node->line_count++ % SCRIPT_LINES_KEPT];
 
+    node->events.said(node->events.context, machine, line, size);
     snprintf(kept, SCRIPT_LINE_MAX, "%.*s",
              size < SCRIPT_LINE_MAX ? (int)size : SCRIPT_LINE_MAX - 1, line);
     if (run->order.text[0] == '\0' || run->order.from != machine->slot ||
