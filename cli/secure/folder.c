@@ -89,6 +89,12 @@ static int write_text(int file, const char *text)
     return fsync(file) < 0 ? -errno : 0;
 }
 
+/* Nodes show them to whoever connects. */
+static bool is_certificate(const char *name)
+{
+    return strcmp(name, FOLDER_AUTHORITY) == 0 || strcmp(name, FOLDER_CERTIFICATE) == 0;
+}
+
 /* Writes the text to a new file beside `path`, whose name goes to `part`. */
 static int write_part(const struct cli *cli, const struct folder_file *file, const char *path,
                       char part[static PART_PATH_MAX])
@@ -103,6 +109,8 @@ static int write_part(const struct cli *cli, const struct folder_file *file, con
     int code = 0;
     if (access(path, F_OK) == 0 || file->is_for_nodes)
         code = give(fd, access(path, F_OK) == 0 ? path : cli->config.path);
+    if (code == 0 && is_certificate(file->name) && fchmod(fd, 0644) < 0)
+        code = -errno;
     if (code == 0)
         code = write_text(fd, file->text);
     return close(fd) < 0 && code == 0 ? -errno : code;
@@ -113,7 +121,7 @@ static int make_folder(const struct cli *cli, const char *folder)
     if (mkdir(folder, 0700) < 0)
         return errno == EEXIST ? 0 : -errno;
     int fd = open(folder, O_RDONLY | O_DIRECTORY | O_NOFOLLOW | O_CLOEXEC);
-    int code = fd < 0 ? -errno : give(fd, cli->config.path);
+    int code = fd < 0 || fchmod(fd, 0711) < 0 ? -errno : give(fd, cli->config.path);
     if (fd >= 0)
         (void)close(fd); /* nothing was written */
     return code;

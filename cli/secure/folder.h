@@ -36,9 +36,9 @@ struct folder_file {
     bool is_for_nodes;
 };
 
-/* Writes files that only their owner can read: all of them, or none. An old file is replaced at
- * once, in the order of `files`, so that nobody finds a part of one. Makes the folder if there is
- * none.
+/* Writes files: all of them, or none. Everyone can read ca.crt and node.crt, whatever the umask; the
+ * others only their owner. An old file is replaced at once, in the order of `files`, so that nobody
+ * finds a part of one. Makes the folder if there is none.
  *
  * If root does it, a file belongs to the user of the old one; a new one for nodes to the user whom
  * they run as, who has their data. Returns like folder_find(). */

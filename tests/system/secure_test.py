@@ -170,8 +170,9 @@ def mistakes_change_nothing(build):
         refuse("cannot read './secure/ca.crt'", "renew")
         raftkv(cluster, "secure", "init")
         folder = cluster.directory / "secure"
-        check({path.stat().st_mode & 0o777 for path in folder.iterdir()} == {0o600} and
-              folder.stat().st_mode & 0o777 == 0o700, "nobody else can read them")
+        modes = {path.name: path.stat().st_mode & 0o777 for path in (folder, *folder.iterdir())}
+        check(modes == {"secure": 0o711, "ca.crt": 0o644, "node.crt": 0o644, "ca.key": 0o600, "node.key": 0o600,
+                        "cluster.key": 0o600}, f"others can read the certificates, and no key: {modes}")
         refuse("has ca.crt, ca.key, node.key, node.crt, cluster.key already", "init", code=1)
         refuse('"CertificateFile": "secure/node.crt"', "init", code=1)  # for who has to see it again
         refuse("without spaces", "user", "../ada")
