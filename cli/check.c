@@ -47,8 +47,7 @@ int run_check_config(struct cli *cli)
         code = cli_read_server(cli, 0, &id);
     if (code != 0)
         return code;
-    bool is_password_public = os_linux_is_public(cli->config.password_file);
-    for (int i = 0; config_warning(&cli->config, is_password_public, i, &error); i++)
+    for (int i = 0; config_warning(&cli->config, os_linux_is_public, i, &error); i++)
         (void)cli_say(0, "%s", error.text);
     if (config_is_open(&cli->config, &error))
         (void)cli_say(0, "%s", error.text);

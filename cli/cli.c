@@ -16,6 +16,7 @@
 #include "cli/progress.h"
 #include "cli/store.h"
 #include "kv/users.h"
+#include "server/os/os_linux.h"
 
 #define TIMEOUT_MS 5000
 #define NS_PER_MS 1000000u
@@ -310,6 +311,8 @@ static int trust(struct cli *cli, const char *file)
         files.key = config->certificate_key_file;
     }
 
+    if (certificate != NULL && os_linux_is_public(certificate))
+        (void)cli_say(0, "warning: everyone on this machine can read the key in '%s'", certificate);
     cli->network.tls = tls_client_new(cli->os, &files, &error);
     if (cli->network.tls != NULL)
         return 0;

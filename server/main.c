@@ -143,8 +143,7 @@ static int serve(struct os *os, const struct options *options)
         suggest_service_file(os, options, &error);
         return refuse("", &error);
     }
-    bool is_password_public = os_linux_is_public(config.password_file);
-    for (int i = 0; config_warning(&config, is_password_public, i, &error); i++)
+    for (int i = 0; config_warning(&config, os_linux_is_public, i, &error); i++)
         report_warn("raftkv-server: %s", error.text);
     switch (options->action) {
     case OPTIONS_CHECK_CONFIG:

@@ -370,15 +370,25 @@ bool config_is_open(const struct config *config, struct error *warning)
     return false;
 }
 
-bool config_warning(const struct config *config, bool is_password_public, int i,
+bool config_warning(const struct config *config, bool (*is_public)(const char *path), int i,
                     struct error *warning)
 {
+    const struct {
+        const char *key, *file;
+    } secrets[] = { { "PasswordFile", config->password_file },
+                    { "ClusterKeyFile", config->cluster_key_file },
+                    { "CertificateKeyFile", config->certificate_key_file } };
+
     if (may_cost_the_lead(config, warning) && i-- == 0)
         return true;
-    if (!is_password_public || i != 0)
-        return false;
-    (void)error_set(warning, -EINVAL,
-                    "%s: warning: everyone on this machine can read the PasswordFile: chmod o-r %s",
-                    config->file, config->password_file);
-    return true;
+    for (size_t k = 0; k < sizeof secrets / sizeof secrets[0]; k++) {
+        if (!is_public(secrets[k].file) || i-- != 0)
+            continue;
+        (void)error_set(warning, -EINVAL,
+                        "%s: warning: everyone on this machine can read the %s: chmod o-r %s, or "
+                        "mount it with mode 0440",
+                        config->file, secrets[k].key, secrets[k].file);
+        return true;
+    }
+    return false;
 }

@@ -110,8 +110,8 @@ int config_update(struct config *config, const struct config *newer, struct conf
                   struct error *error);
 
 /* Warning number `i`, from 0 on, about valid but risky settings, with advice. False: there are no
- * more. `is_password_public` is os_linux_is_public() of the PasswordFile. */
-bool config_warning(const struct config *config, bool is_password_public, int i,
+ * more. `is_public` is os_linux_is_public(). */
+bool config_warning(const struct config *config, bool (*is_public)(const char *path), int i,
                     struct error *warning);
 /* Whether only clients with a certificate get in: they need no password. */
 bool config_needs_certificates(const struct config *config);

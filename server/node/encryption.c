@@ -101,6 +101,29 @@ static void note_fault(struct node *node, int whose, int code, const struct erro
     *before = code < 0 ? *error : (struct error){ 0 };
 }
 
+static bool is_public(struct os *os, const char *file)
+{
+    const int fd = file[0] == '\0' ? -ENOENT : os_open(os, file, OS_READ);
+
+    if (fd < 0)
+        return false;
+    const bool result = os_is_public(os, fd);
+    (void)os_close(os, fd); /* it was only opened */
+    return result;
+}
+
+void node_warn_of_public_keys(struct node *node)
+{
+    const char *const files[] = { node->config->cluster_key_file,
+                                  node->config->certificate_key_file };
+    char quoted[LOGGER_QUOTE_MAX];
+
+    for (size_t i = 0; i < sizeof files / sizeof files[0]; i++)
+        if (is_public(node->os, files[i]))
+            logger_write(&node->logger, LOGGER_WARN, "everyone on this machine can read a key",
+                         "file=%s hint=\"chmod o-r FILE\"", logger_quote(files[i], quoted));
+}
+
 void node_read_encryption(struct node *node)
 {
     struct error error;

@@ -20,6 +20,8 @@ struct node_encryption {
 int node_start_encryption(struct node *node, struct error *error);
 /* Reads them again, and applies the configuration. */
 void node_read_encryption(struct node *node);
+/* Logs the files with keys that all users of the machine can read. A start has warned of them too. */
+void node_warn_of_public_keys(struct node *node);
 /* Call it once a turn. */
 void node_watch_encryption(struct node *node);
 uint64_t node_encryption_deadline_ns(const struct node *node); /* 0: there are no files */

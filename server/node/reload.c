@@ -38,6 +38,7 @@ void node_on_config(struct node *node, const struct config_changes *changes,
     node->logger.level = node->config->log_level;
     node->logger.format = node->config->log_format;
     node_read_encryption(node);
+    node_warn_of_public_keys(node);
     const struct clients_limits limits = node_client_limits(node);
     clients_change_limits(node->clients, &limits);
     if (limits.passwords != NULL)

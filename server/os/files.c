@@ -12,6 +12,7 @@
 #include <linux/fs.h>
 #include <linux/magic.h>
 #include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
 #include <sys/eventfd.h>
 #include <sys/file.h>
@@ -137,11 +138,36 @@ int64_t os_file_size(struct os *os, int fd)
     return is_stream ? -ESPIPE : (int64_t)status.st_size;
 }
 
+/* Whether all users may pass the folders that lead to the file; true if these are not known. */
+static bool is_within_reach(const char *path)
+{
+    char *real = realpath(path, NULL), *slash;
+    struct stat folder;
+    bool is_open = true;
+
+    while (is_open && real != NULL && (slash = strrchr(real, '/')) != NULL && slash != real) {
+        *slash = '\0';
+        is_open = stat(real, &folder) < 0 || (folder.st_mode & S_IXOTH) != 0;
+    }
+    free(real);
+    return is_open;
+}
+
 bool os_is_public(struct os *os, int fd)
 {
     (void)os;
     struct stat status;
-    return fstat(fd, &status) == 0 && (status.st_mode & S_IROTH) != 0;
+    char path[32];
+
+    (void)snprintf(path, sizeof path, "/proc/self/fd/%d", fd);
+    return fstat(fd, &status) == 0 && (status.st_mode & S_IROTH) != 0 && is_within_reach(path);
+}
+
+bool os_linux_is_public(const char *path)
+{
+    struct stat status;
+
+    return stat(path, &status) == 0 && (status.st_mode & S_IROTH) != 0 && is_within_reach(path);
 }
 
 int os_truncate(struct os *os, int fd, uint64_t size)

@@ -193,7 +193,7 @@ ptrdiff_t os_pread(struct os *os, int fd, void *bytes, size_t size, uint64_t off
 ptrdiff_t os_pwritev(struct os *os, int fd, const struct iovec *parts, int part_count,
                      uint64_t offset);
 int64_t os_file_size(struct os *os, int fd); /* -ESPIPE: a pipe, terminal or similar */
-/* Whether the open file's mode lets every user of this machine read it. */
+/* Whether the modes of the open file and of its folders let every user of this machine read it. */
 bool os_is_public(struct os *os, int fd);
 int os_truncate(struct os *os, int fd, uint64_t size);
 /* Makes `size` bytes at `offset` zero and allocates their space, at once, however many there are.

@@ -159,13 +159,6 @@ const char *os_linux_folder(char *path, size_t size)
     return getcwd(path, size);
 }
 
-bool os_linux_is_public(const char *path)
-{
-    struct stat found;
-
-    return stat(path, &found) == 0 && (found.st_mode & S_IROTH) != 0;
-}
-
 void os_linux_leave_no_core(void)
 {
     struct rlimit limit;

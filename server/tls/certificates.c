@@ -18,8 +18,8 @@ static bool has_file(const char *file)
 }
 
 /* The text is allocated: free it. */
-static int read_paper(struct os *os, const char *key, const char *file, bool is_secret,
-                      struct engine_paper *paper, struct error *error)
+static int read_paper(struct os *os, const char *key, const char *file, struct engine_paper *paper,
+                      struct error *error)
 {
     bool is_public;
 
@@ -29,9 +29,6 @@ static int read_paper(struct os *os, const char *key, const char *file, bool is_
         return error_set_errno(error, -ENOMEM, "%s", paper->name);
     int code =
         typed_file_read(os, key, file, TLS_FILE_BYTES_MAX, text, &paper->size, &is_public, error);
-    if (code == 0 && is_secret && is_public)
-        code = error_set(error, -EACCES, "%s: everyone on this machine can read %s: chmod o-r %s",
-                         key, file, file);
     paper->text = text;
     return code;
 }
@@ -51,13 +48,11 @@ static int read_papers(struct os *os, const struct tls_files *files, struct engi
 
     *papers = (struct engine_papers){ .is_certificate_needed = files->is_certificate_needed };
     if (has_file(files->certificate))
-        code = read_paper(os, "CertificateFile", files->certificate, false, &papers->certificate,
-                          error);
+        code = read_paper(os, "CertificateFile", files->certificate, &papers->certificate, error);
     if (code == 0 && has_file(files->key))
-        code = read_paper(os, "CertificateKeyFile", files->key, true, &papers->key, error);
+        code = read_paper(os, "CertificateKeyFile", files->key, &papers->key, error);
     if (code == 0 && has_file(files->authorities))
-        code =
-            read_paper(os, "ClientCAFile", files->authorities, false, &papers->authorities, error);
+        code = read_paper(os, "ClientCAFile", files->authorities, &papers->authorities, error);
     return code;
 }
 
@@ -100,7 +95,7 @@ int tls_certificate_read(struct os *os, const char *file, const char *host,
                          struct tls_certificate *certificate, struct error *error)
 {
     struct engine_papers papers = { 0 };
-    int code = read_paper(os, "certificate", file, false, &papers.certificate, error);
+    int code = read_paper(os, "certificate", file, &papers.certificate, error);
 
     if (code == 0)
         code = engine_describe(&papers.certificate, host, certificate, error);

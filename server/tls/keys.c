@@ -8,10 +8,6 @@ static int check_keys(const struct secrets *keys, const char *file, struct error
     const char *line;
     size_t at = 0, size;
 
-    if (keys->is_public)
-        return error_set(error, -EACCES,
-                         "ClusterKeyFile: everyone on this machine can read %s: chmod o-r %s", file,
-                         file);
     while (secrets_next(keys, &at, &line, &size))
         if (size < TLS_KEY_BYTES_MIN)
             return error_set(error, -EINVAL,

@@ -33,8 +33,7 @@
 #define TLS_UNSENT_MAX (64u << 10)
 #define TLS_KEY_BYTES_MIN 32 /* of a line: who records a handshake can try out short keys */
 
-/* Reads the keys from `file`, which no other user of this machine may read. 0 or -errno, with `error`
- * set. */
+/* Reads the keys from `file`. 0 or -errno, with `error` set. */
 int tls_read_keys(struct secrets *keys, struct os *os, const char *file, struct error *error);
 
 /* What connections have in common: the keys of the cluster, or certificates. It outlives them. */

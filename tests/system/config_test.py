@@ -210,6 +210,7 @@ def what_may_be_meant_so_is_a_warning(build):
     ]
     with folder() as place:
         config, log = pathlib.Path(place, "server.json"), pathlib.Path(place, "log")
+        pathlib.Path(place).chmod(0o711)
         for name, mode in ("secret", 0o640), ("shown", 0o644):
             pathlib.Path(place, name).write_text("correct horse\n")
             pathlib.Path(place, name).chmod(mode)

@@ -36,6 +36,7 @@ def clients_give_a_password(build):
         node.start(config=config)
         port = node.client_port
         eventually("the node answers", lambda: opened(port))
+        cluster.directory.chmod(0o711)
         node.process.send_signal(signal.SIGHUP)
         eventually("a file of mode 0644 is named", lambda: node.grep("everyone on this machine can read the passwords"))
         with Resp(port) as client:
