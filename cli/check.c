@@ -9,6 +9,7 @@
 #include "cli/samples.h"
 #include "server/node/node.h"
 #include "server/os/os_linux.h"
+#include "server/tls/certificates.h"
 
 /* -- server.json ------------------------------------------------------------------------------- */
 
@@ -33,6 +34,34 @@ static bool check_certificate(const struct cli *cli, const struct config_server 
     return is_good;
 }
 
+/* Whether the chain of the certificate may be whole. A node cannot tell: it does not know whom its clients
+ * trust. */
+static bool check_chain(const struct cli *cli)
+{
+    const char *file = cli->config.certificate_file;
+    struct tls_certificate found;
+    struct error error;
+
+    if (file[0] == '\0')
+        return true;
+    int root = tls_certificate_read(cli->os, file, NULL, &found, &error);
+    if (root == 0)
+        root = tls_certificate_trace(cli->os, file, &error);
+    if (root < 0)
+        (void)cli_say(0, "%s", error.text);
+    else if (root == TLS_ROOT_OTHER)
+        (void)cli_say(0,
+                      "CertificateFile: %s does not lead to the " TLS_AUTHORITY_BESIDE
+                      " beside it: add the certificate of %s at its end",
+                      file, found.authority);
+    else if (root == TLS_ROOT_UNKNOWN && tls_certificate_is_alone(&found))
+        (void)cli_say(0,
+                      "%s: warning: %s is signed by %s, which is not known here: unless clients "
+                      "trust that one, add its certificate at the end of the file",
+                      cli->config.file, file, found.authority);
+    return root == TLS_ROOT_KNOWN || root == TLS_ROOT_UNKNOWN;
+}
+
 int run_check_config(struct cli *cli)
 {
     struct error error;
@@ -51,7 +80,8 @@ int run_check_config(struct cli *cli)
         (void)cli_say(0, "%s", error.text);
     if (config_is_open(&cli->config, &error))
         (void)cli_say(0, "%s", error.text);
-    if (!check_certificate(cli, cli->arguments.count > 0 ? config_find(&cli->config, id) : NULL))
+    if (!check_certificate(cli, cli->arguments.count > 0 ? config_find(&cli->config, id) : NULL) ||
+        !check_chain(cli))
         return CLI_NO;
     printf("%s: good, %d server%s\n", cli->config.file, cli->config.server_count,
            cli->config.server_count == 1 ? "" : "s");

@@ -313,7 +313,9 @@ static int trust(struct cli *cli, const char *file)
 
     if (certificate != NULL && os_linux_is_public(certificate))
         (void)cli_say(0, "warning: everyone on this machine can read the key in '%s'", certificate);
-    cli->network.tls = tls_client_new(cli->os, &files, &error);
+    cli->network.tls = file == config->certificate_file
+                           ? tls_client_new_beside(cli->os, &files, &error)
+                           : tls_client_new(cli->os, &files, &error);
     if (cli->network.tls != NULL)
         return 0;
     const char *key = strstr(error.text, "File: "); /* of a node's server.json */

@@ -17,43 +17,73 @@ static bool has_file(const char *file)
     return file != NULL && file[0] != '\0';
 }
 
-/* The text is allocated: free it. */
-static int read_paper(struct os *os, const char *key, const char *file, struct engine_paper *paper,
-                      struct error *error)
+/* The text is allocated: free it, in any case. */
+static int read_paper(struct os *os, const char *key, const char *file, size_t bytes_max,
+                      struct engine_paper *paper, struct error *error)
 {
     bool is_public;
 
+    if (!has_file(file))
+        return 0;
     (void)snprintf(paper->name, sizeof paper->name, "%s: %s", key, file);
-    char *text = malloc(TYPED_FILE_SIZE(TLS_FILE_BYTES_MAX));
+    char *text = malloc(TYPED_FILE_SIZE(bytes_max) + 1);
     if (text == NULL)
         return error_set_errno(error, -ENOMEM, "%s", paper->name);
-    int code =
-        typed_file_read(os, key, file, TLS_FILE_BYTES_MAX, text, &paper->size, &is_public, error);
+    int code = typed_file_read(os, key, file, bytes_max, text, &paper->size, &is_public, error);
+    text[code == 0 ? paper->size : 0] = '\0';
     paper->text = text;
     return code;
 }
 
+static void drop_paper(struct engine_paper *paper)
+{
+    free((void *)(uintptr_t)paper->text);
+    paper->text = NULL;
+}
+
 static void drop_papers(struct engine_papers *papers)
 {
-    free((void *)(uintptr_t)papers->certificate.text);
-    free((void *)(uintptr_t)papers->key.text);
-    free((void *)(uintptr_t)papers->authorities.text);
+    drop_paper(&papers->certificate);
+    drop_paper(&papers->key);
+    drop_paper(&papers->authorities);
+    drop_paper(&papers->more_authorities);
 }
 
 /* Call drop_papers() in any case. */
 static int read_papers(struct os *os, const struct tls_files *files, struct engine_papers *papers,
                        struct error *error)
 {
-    int code = 0;
-
     *papers = (struct engine_papers){ .is_certificate_needed = files->is_certificate_needed };
-    if (has_file(files->certificate))
-        code = read_paper(os, "CertificateFile", files->certificate, &papers->certificate, error);
-    if (code == 0 && has_file(files->key))
-        code = read_paper(os, "CertificateKeyFile", files->key, &papers->key, error);
-    if (code == 0 && has_file(files->authorities))
-        code = read_paper(os, "ClientCAFile", files->authorities, &papers->authorities, error);
+    int code = read_paper(os, "CertificateFile", files->certificate, TLS_FILE_BYTES_MAX,
+                          &papers->certificate, error);
+    if (code == 0)
+        code = read_paper(os, "CertificateKeyFile", files->key, TLS_FILE_BYTES_MAX, &papers->key,
+                          error);
+    if (code == 0)
+        code = read_paper(os, "ClientCAFile", files->authorities, TLS_AUTHORITIES_BYTES_MAX,
+                          &papers->authorities, error);
     return code;
+}
+
+/* Adds those who may have signed the chain of `file`, which has no root. Nobody has named the file beside
+ * it, so that is left out if it is of no use. */
+static void trust_beside(struct os *os, const char *file, struct engine_papers *papers)
+{
+    const char *slash = strrchr(file, '/');
+    const int folder_size = slash == NULL ? 0 : (int)(slash - file) + 1;
+    const size_t size = (size_t)folder_size + sizeof TLS_AUTHORITY_BESIDE;
+    struct engine_paper *paper = &papers->more_authorities;
+    struct tls_certificate unused;
+    char *path = malloc(size);
+
+    papers->trusts_system = true;
+    if (path == NULL)
+        return;
+    (void)snprintf(path, size, "%.*s" TLS_AUTHORITY_BESIDE, folder_size, file);
+    if (read_paper(os, "authority", path, TLS_AUTHORITIES_BYTES_MAX, paper, NULL) < 0 ||
+        engine_describe(paper, NULL, os_wall_ms(os), &unused, NULL) < 0)
+        drop_paper(paper);
+    free(path);
 }
 
 /* A digest of all that the files say. */
@@ -74,15 +104,21 @@ static void sum_papers(const struct engine_papers *papers, char digest[TLS_DIGES
 const char *tls_certificate_mistake(const struct tls_certificate *certificate, const char *host,
                                     uint64_t unix_ms, char text[TLS_MISTAKE_MAX])
 {
-    char date[DATE_SIZE];
+    const bool is_late = certificate->ends_ms <= unix_ms;
+    const char *whose = is_late ? certificate->ends_with : certificate->begins_with;
+    char date[DATE_SIZE], link[TLS_SUBJECT_MAX + 48] = "";
 
-    if (certificate->ends_ms <= unix_ms)
-        (void)snprintf(text, TLS_MISTAKE_MAX, "expired on %.*s", DATE_DAY,
+    if (whose[0] != '\0')
+        (void)snprintf(link, sizeof link, "depends on the certificate of %s, which ", whose);
+    if (is_late)
+        (void)snprintf(text, TLS_MISTAKE_MAX, "%sexpired on %.*s", link, DATE_DAY,
                        date_text(certificate->ends_ms, date));
     else if (certificate->begins_ms > unix_ms)
         (void)snprintf(text, TLS_MISTAKE_MAX,
-                       "is not valid before %.*s UTC, which this machine's clock has not reached",
-                       DATE_MINUTE, date_text(certificate->begins_ms, date));
+                       "%sis not valid before %.*s UTC, which this machine's clock has not reached",
+                       link, DATE_MINUTE, date_text(certificate->begins_ms, date));
+    else if (certificate->flaw[0] != '\0')
+        (void)snprintf(text, TLS_MISTAKE_MAX, "%s", certificate->flaw);
     else if (!certificate->is_for_host)
         (void)snprintf(text, TLS_MISTAKE_MAX, "is for %s, not %s",
                        certificate->names[0] == '\0' ? "no host" : certificate->names, host);
@@ -91,14 +127,42 @@ const char *tls_certificate_mistake(const struct tls_certificate *certificate, c
     return text;
 }
 
+/* Call drop_papers() in any case. */
+static int describe_file(struct os *os, const char *file, const char *host,
+                         struct engine_papers *papers, struct tls_certificate *certificate,
+                         struct error *error)
+{
+    const int code = read_papers(os, &(struct tls_files){ .certificate = file }, papers, error);
+
+    return code < 0
+               ? code
+               : engine_describe(&papers->certificate, host, os_wall_ms(os), certificate, error);
+}
+
 int tls_certificate_read(struct os *os, const char *file, const char *host,
                          struct tls_certificate *certificate, struct error *error)
 {
-    struct engine_papers papers = { 0 };
-    int code = read_paper(os, "certificate", file, &papers.certificate, error);
+    struct engine_papers papers;
+    const int code = describe_file(os, file, host, &papers, certificate, error);
 
-    if (code == 0)
-        code = engine_describe(&papers.certificate, host, certificate, error);
+    drop_papers(&papers);
+    return code;
+}
+
+int tls_certificate_trace(struct os *os, const char *file, struct error *error)
+{
+    struct engine_papers papers;
+    struct tls_certificate found;
+    int code = describe_file(os, file, NULL, &papers, &found, error);
+
+    if (code == 0 && !found.has_root) {
+        trust_beside(os, file, &papers);
+        code = engine_trusts(&papers, error);
+        if (code == 0)
+            code = papers.more_authorities.text == NULL ? TLS_ROOT_UNKNOWN : TLS_ROOT_OTHER;
+        else if (code > 0)
+            code = TLS_ROOT_KNOWN;
+    }
     drop_papers(&papers);
     return code;
 }
@@ -106,33 +170,51 @@ int tls_certificate_read(struct os *os, const char *file, const char *host,
 /* -- A node's certificate ---------------------------------------------------------------------- */
 
 /* Why clients would not accept this certificate although they accept the one in use. If that is not
- * for the node's host either, they know the node by another name, perhaps that of a balancer. */
+ * for the node's host either, they know the node by another name, perhaps that of a balancer. If it
+ * has the same flaw, they do not mind that.
+ *
+ * Clients that were shown an intermediate trust the authority above it. A certificate that comes alone,
+ * and is not signed by that one, has lost its chain. */
 static const char *find_step_back(const struct tls_context *server,
                                   const struct tls_certificate *found, const char *host,
                                   char text[TLS_MISTAKE_MAX])
 {
+    const struct tls_certificate *old = &server->certificate;
     struct tls_certificate judged = *found;
 
-    judged.is_for_host |= !server->certificate.is_for_host;
+    judged.is_for_host |= !old->is_for_host;
+    if (strcmp(found->flaw, old->flaw) == 0)
+        judged.flaw[0] = '\0';
+    if (judged.flaw[0] == '\0' && tls_certificate_is_alone(found) && old->intermediates > 0 &&
+        strcmp(found->authority, old->authority) != 0)
+        (void)snprintf(judged.flaw, sizeof judged.flaw,
+                       "is signed by %s, whose certificate must follow it in the file",
+                       found->authority);
     return tls_certificate_mistake(&judged, host, os_wall_ms(server->os), text);
 }
 
-/* Takes what the files say; at a start even if clients will not accept it. */
+/* Takes what the files say. Only a certificate that replaces another one is judged: an expired one must
+ * neither stop a start, nor hold back a new list of revocations. */
 static int take_papers(struct tls_context *server, const struct tls_files *files,
                        const struct engine_papers *papers, struct error *error)
 {
-    const bool is_start = server->certificate.ends_ms == 0;
+    const struct engine_paper *paper = &papers->certificate;
+    char text[TLS_MISTAKE_MAX], digest[TLS_DIGEST_SIZE];
     struct tls_certificate found;
-    char text[TLS_MISTAKE_MAX];
-    int code = engine_describe(&papers->certificate, files->host, &found, error);
 
-    if (code == 0 && !is_start && find_step_back(server, &found, files->host, text) != NULL)
-        code = error_set(error, -EKEYREJECTED, "%s %s", papers->certificate.name, text);
+    sha256_text(paper->text, paper->size, digest);
+    const bool replaces =
+        server->certificate_digest[0] != '\0' && strcmp(digest, server->certificate_digest) != 0;
+    int code = engine_describe(paper, files->host, os_wall_ms(server->os), &found, error);
+    if (code == 0 && replaces && find_step_back(server, &found, files->host, text) != NULL)
+        code = error_set(error, -EKEYREJECTED, "%s %s", paper->name, text);
     if (code == 0)
         code = engine_certify(server->engines, papers, error);
-    if (code == 0)
-        server->certificate = found;
-    return code;
+    if (code < 0)
+        return code;
+    server->certificate = found;
+    memcpy(server->certificate_digest, digest, sizeof digest);
+    return 0;
 }
 
 int tls_server_read(struct tls_context *server, const struct tls_files *files, struct error *error)
@@ -182,18 +264,40 @@ const struct tls_certificate *tls_server_certificate(const struct tls_context *s
 
 /* -- Clients ----------------------------------------------------------------------------------- */
 
+/* Drops the papers. `code` is what reading them has returned. */
+static struct tls_context *client_new(struct os *os, struct engine_papers *papers, int code,
+                                      struct error *error)
+{
+    struct tls_context *client = code < 0 ? NULL : certified_new(os, TLS_DIALS, error);
+
+    if (client != NULL && engine_certify(client->engines, papers, error) < 0) {
+        tls_context_free(client);
+        client = NULL;
+    }
+    drop_papers(papers);
+    return client;
+}
+
 struct tls_context *tls_client_new(struct os *os, const struct tls_files *files,
                                    struct error *error)
 {
-    struct tls_context *client = certified_new(os, TLS_DIALS, error);
-    struct engine_papers papers = { 0 };
+    struct engine_papers papers;
+    const int code = read_papers(os, files, &papers, error);
 
-    int code = client == NULL ? -ENOMEM : read_papers(os, files, &papers, error);
+    papers.trusts_system = !has_file(files->authorities);
+    return client_new(os, &papers, code, error);
+}
+
+struct tls_context *tls_client_new_beside(struct os *os, const struct tls_files *files,
+                                          struct error *error)
+{
+    struct engine_papers papers;
+    struct tls_certificate found;
+    int code = read_papers(os, files, &papers, error);
+
     if (code == 0)
-        code = engine_certify(client->engines, &papers, error);
-    drop_papers(&papers);
-    if (code == 0)
-        return client;
-    tls_context_free(client);
-    return NULL;
+        code = engine_describe(&papers.authorities, NULL, os_wall_ms(os), &found, error);
+    if (code == 0 && !found.has_root)
+        trust_beside(os, files->authorities, &papers);
+    return client_new(os, &papers, code, error);
 }

@@ -11,7 +11,8 @@ struct tls_context {
     struct engine_context *engines;
     struct secrets keys;                /* between nodes */
     struct tls_certificate certificate; /* of a node, for its clients */
-    char digest[TLS_DIGEST_SIZE];       /* of the files that were read last */
+    char digest[TLS_DIGEST_SIZE];       /* of the files that are in use */
+    char certificate_digest[TLS_DIGEST_SIZE];
     /* Memory for the next connection that needs some. An idle one has none. */
     struct buffer spare_in, spare_out;
 };

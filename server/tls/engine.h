@@ -20,8 +20,8 @@ struct engine_context *engine_cluster_new(const struct secrets *keys, struct err
 struct engine_context *engine_certified_new(enum tls_side side, struct error *error);
 void engine_context_free(struct engine_context *context); /* accepts NULL */
 
-/* A text in PEM. `name` is for messages: "CertificateFile: node.crt". `text` is NULL if there is
- * none. */
+/* A text in PEM. `name` is for messages: "CertificateFile: node.crt". `text` ends with NUL, or is
+ * NULL if there is none. */
 struct engine_paper {
     char name[TLS_PAPER_NAME_MAX];
     const char *text;
@@ -29,16 +29,21 @@ struct engine_paper {
 };
 struct engine_papers {
     struct engine_paper certificate, key;
-    struct engine_paper authorities; /* who may sign those of the other side */
-    bool is_certificate_needed;      /* of a client */
+    struct engine_paper authorities, more_authorities; /* who may sign those of the other side */
+    bool trusts_system;                                /* and those whom the system trusts */
+    bool is_certificate_needed;                        /* of a client */
 };
 /* For connections that are made from now on. Returns 0; or -errno, with `error` set and nothing
  * changed. */
 int engine_certify(struct engine_context *context, const struct engine_papers *papers,
                    struct error *error);
-/* What a certificate says. 0 or -errno, with `error` set. */
-int engine_describe(const struct engine_paper *paper, const char *host,
+/* What a certificate says, with its chain. `unix_ms` chooses among several of the same authority. 0 or
+ * -errno, with `error` set. */
+int engine_describe(const struct engine_paper *paper, const char *host, uint64_t unix_ms,
                     struct tls_certificate *found, struct error *error);
+/* Whether the chain of `certificate` leads to one of the authorities, whatever its dates. 1, 0, or
+ * -errno with `error` set. */
+int engine_trusts(const struct engine_papers *papers, struct error *error);
 
 /* Both buffers are borrowed: encrypted bytes are taken from `in` and added to `out`, by each of the
  * calls below. `unix_ms`: the time by which certificates are judged. NULL: out of memory. */

@@ -223,6 +223,7 @@ static const struct {
     { SSL_R_SSLV3_ALERT_CERTIFICATE_UNKNOWN, FOR_CERTIFICATES,
       "it does not accept our certificate" },
     { SSL_R_SSLV3_ALERT_CERTIFICATE_EXPIRED, FOR_CERTIFICATES, "our certificate has expired" },
+    { SSL_R_SSLV3_ALERT_CERTIFICATE_REVOKED, FOR_CERTIFICATES, "our certificate is revoked" },
     { SSL_R_TLSV13_ALERT_CERTIFICATE_REQUIRED, FOR_CERTIFICATES, "it asks for a certificate" },
     { SSL_R_PEER_DID_NOT_RETURN_A_CERTIFICATE, FOR_CERTIFICATES, "it has shown no certificate" },
     { SSL_R_TLSV1_ALERT_INTERNAL_ERROR, 0, "it takes no more connections now" },
@@ -234,20 +235,26 @@ static const struct {
     { SSL_R_NO_SUITABLE_KEY_SHARE, 0, "it has no group for key exchange in common" },
 };
 
+bool engine_is_untrusted(long result)
+{
+    return result == X509_V_ERR_SELF_SIGNED_CERT_IN_CHAIN ||
+           result == X509_V_ERR_DEPTH_ZERO_SELF_SIGNED_CERT ||
+           result == X509_V_ERR_UNABLE_TO_GET_ISSUER_CERT ||
+           result == X509_V_ERR_UNABLE_TO_GET_ISSUER_CERT_LOCALLY ||
+           result == X509_V_ERR_UNABLE_TO_VERIFY_LEAF_SIGNATURE;
+}
+
 static const char *judge_certificate(const struct engine *engine)
 {
-    switch (SSL_get_verify_result(engine->ssl)) {
-    case X509_V_ERR_CERT_HAS_EXPIRED:
+    const long result = SSL_get_verify_result(engine->ssl);
+
+    if (result == X509_V_ERR_CERT_HAS_EXPIRED)
         return "its certificate has expired";
-    case X509_V_ERR_SELF_SIGNED_CERT_IN_CHAIN:
-    case X509_V_ERR_DEPTH_ZERO_SELF_SIGNED_CERT:
-    case X509_V_ERR_UNABLE_TO_GET_ISSUER_CERT:
-    case X509_V_ERR_UNABLE_TO_GET_ISSUER_CERT_LOCALLY:
-    case X509_V_ERR_UNABLE_TO_VERIFY_LEAF_SIGNATURE:
+    if (result == X509_V_ERR_CERT_REVOKED)
+        return "its certificate is revoked";
+    if (engine_is_untrusted(result))
         return "its certificate is signed by nobody who is trusted here";
-    default:
-        return X509_verify_cert_error_string(SSL_get_verify_result(engine->ssl));
-    }
+    return X509_verify_cert_error_string(result);
 }
 
 static int explain(struct engine *engine)

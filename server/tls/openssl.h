@@ -52,5 +52,20 @@ SSL_CTX *engine_ssl_new(struct engine_context *context, struct error *error);
 /* Adds OpenSSL's reason to the error, and forgets it. */
 int engine_blame(struct error *error, int code, const char *what);
 
+/* Whether this result of a verification means that the chain leads to nobody who is trusted. */
+bool engine_is_untrusted(long result);
+
+/* What a file holds, in its order. */
+struct engine_pem {
+    STACK_OF(X509) * certificates; /* at least one */
+    STACK_OF(X509_CRL) * revocations;
+};
+/* 0 or -errno, with `error` set. Release it in any case. */
+int engine_pem_read(struct engine_pem *pem, const struct engine_paper *paper, struct error *error);
+void engine_pem_release(struct engine_pem *pem);
+
 /* What a certificate says of itself. */
 void engine_print_hosts(X509 *certificate, char *names, size_t names_max);
+uint64_t engine_unix_ms(const ASN1_TIME *time);
+/* Whether there is a text, without NUL and control characters, so that it is what it seems. */
+bool engine_is_plain(const uint8_t *bytes, int size);

@@ -14,7 +14,11 @@
 #include "server/base/date.h"
 #include "server/tls/openssl.h"
 
-/* -- Reading certificates ---------------------------------------------------------------------- */
+/* A node names its authorities to each client, which then chooses a certificate. The names in a system's
+ * bundle would be most of the handshake. */
+#define NAMED_AUTHORITIES_MAX 32
+
+/* -- Our own certificate ----------------------------------------------------------------------- */
 
 /* OpenSSL would ask for the pass phrase at the terminal. */
 static int give_no_pass_phrase(char *buffer, int size, int is_writing, void *context)
@@ -25,237 +29,195 @@ static int give_no_pass_phrase(char *buffer, int size, int is_writing, void *con
     return -1;
 }
 
-static BIO *open_paper(const struct engine_paper *paper)
+static int read_key(const struct engine_papers *papers, EVP_PKEY **key, struct error *error)
 {
-    return BIO_new_mem_buf(paper->text, (int)paper->size);
-}
+    const struct engine_paper *paper = &papers->key;
 
-/* The next certificate of a file. NULL: there is none, or it is broken. */
-static X509 *next_certificate(BIO *bio)
-{
-    return PEM_read_bio_X509(bio, NULL, give_no_pass_phrase, NULL);
-}
-
-static bool is_at_end(void)
-{
-    const unsigned long code = ERR_peek_last_error();
-    const bool is_end =
-        ERR_GET_LIB(code) == ERR_LIB_PEM && ERR_GET_REASON(code) == PEM_R_NO_START_LINE;
-
-    if (is_end)
-        ERR_clear_error();
-    return is_end;
-}
-
-static uint64_t unix_ms(const ASN1_TIME *time)
-{
-    ASN1_TIME *epoch = ASN1_TIME_set(NULL, 0);
-    int days = 0, seconds = 0;
-
-    if (epoch != NULL)
-        (void)ASN1_TIME_diff(&days, &seconds, epoch, time);
-    ASN1_TIME_free(epoch);
-    return days < 0 || seconds < 0 ? 0 : ((uint64_t)days * 86400 + (uint64_t)seconds) * 1000;
-}
-
-/* The longest run of zeros in an IPv6 address, of 8 parts: its size, and where it begins. */
-static int find_zeros(const uint8_t *bytes, int *begin)
-{
-    int longest = 0;
-
-    for (int i = 0, size = 0; i < 8; i++) {
-        size = bytes[2 * i] == 0 && bytes[2 * i + 1] == 0 ? size + 1 : 0;
-        if (size > longest) {
-            longest = size;
-            *begin = i + 1 - size;
-        }
-    }
-    return longest;
-}
-
-/* IPv6 in its short form (RFC 5952): 2001:db8::1. */
-static void print_address(const uint8_t *bytes, int size, char text[40])
-{
-    int begin = 0, zeros = size == 16 ? find_zeros(bytes, &begin) : 0;
-    size_t used = 0;
-
-    text[0] = '\0';
-    if (size == 4)
-        (void)snprintf(text, 40, "%d.%d.%d.%d", bytes[0], bytes[1], bytes[2], bytes[3]);
-    for (int i = 0; size == 16 && i < 8; i++) {
-        if (zeros > 1 && i == begin) {
-            used += (size_t)snprintf(text + used, 40 - used, "::");
-            i += zeros - 1;
-            continue;
-        }
-        const bool is_first = used == 0 || text[used - 1] == ':';
-        used += (size_t)snprintf(text + used, 40 - used, is_first ? "%x" : ":%x",
-                                 (unsigned)bytes[2 * i] << 8 | bytes[2 * i + 1]);
-    }
-}
-
-/* Whether the text has no NUL and no control character, so that it is what it seems. */
-static bool is_plain(const ASN1_STRING *string)
-{
-    const uint8_t *bytes = ASN1_STRING_get0_data(string);
-
-    for (int i = 0; i < ASN1_STRING_length(string); i++)
-        if (bytes[i] < 0x20 || bytes[i] == 0x7f)
-            return false;
-    return ASN1_STRING_length(string) > 0;
-}
-
-void engine_print_hosts(X509 *certificate, char *names, size_t names_max)
-{
-    GENERAL_NAMES *all = X509_get_ext_d2i(certificate, NID_subject_alt_name, NULL, NULL);
-    size_t used = 0;
-
-    names[0] = '\0';
-    for (int i = 0; i < sk_GENERAL_NAME_num(all); i++) {
-        const GENERAL_NAME *name = sk_GENERAL_NAME_value(all, i);
-        char address[40] = "";
-        const char *text = address;
-        int size = 0;
-        if (name->type == GEN_DNS && is_plain(name->d.dNSName)) {
-            text = (const char *)ASN1_STRING_get0_data(name->d.dNSName);
-            size = ASN1_STRING_length(name->d.dNSName);
-        } else if (name->type == GEN_IPADD) {
-            print_address(ASN1_STRING_get0_data(name->d.iPAddress),
-                          ASN1_STRING_length(name->d.iPAddress), address);
-            size = (int)strlen(address);
-        }
-        if (size == 0 || used + (size_t)size + 3 > names_max)
-            continue;
-        used += (size_t)snprintf(names + used, names_max - used, "%s%.*s", used == 0 ? "" : ", ",
-                                 size, text);
-    }
-    GENERAL_NAMES_free(all);
-}
-
-int engine_describe(const struct engine_paper *paper, const char *host,
-                    struct tls_certificate *found, struct error *error)
-{
-    BIO *bio = open_paper(paper);
-    X509 *certificate = bio == NULL ? NULL : next_certificate(bio);
-
+    if (paper->text == NULL)
+        return error_set(error, -EINVAL, "%s has no key: set CertificateKeyFile",
+                         papers->certificate.name);
+    BIO *bio = BIO_new_mem_buf(paper->text, (int)paper->size);
+    *key = bio == NULL ? NULL : PEM_read_bio_PrivateKey(bio, NULL, give_no_pass_phrase, NULL);
+    const int reason = ERR_GET_REASON(ERR_peek_last_error());
     BIO_free(bio);
     ERR_clear_error();
-    if (certificate == NULL)
-        return error_set(error, -EINVAL, "%s has no certificate in PEM", paper->name);
-    found->begins_ms = unix_ms(X509_get0_notBefore(certificate));
-    found->ends_ms = unix_ms(X509_get0_notAfter(certificate));
-    found->is_for_host =
-        host != NULL && (X509_check_ip_asc(certificate, host, 0) == 1 ||
-                         X509_check_host(certificate, host, strlen(host), 0, NULL) == 1);
-    engine_print_hosts(certificate, found->names, sizeof found->names);
-    X509_free(certificate);
+    if (*key != NULL)
+        return 0;
+    return error_set(error, -EINVAL,
+                     reason == PEM_R_BAD_PASSWORD_READ
+                         ? "%s has a pass phrase: save the key without one"
+                         : "%s has no private key in PEM",
+                     paper->name);
+}
+
+static int check_key(const struct engine_papers *papers, STACK_OF(X509) * all, EVP_PKEY *key,
+                     struct error *error)
+{
+    int i = 0;
+
+    while (i < sk_X509_num(all) && X509_check_private_key(sk_X509_value(all, i), key) != 1)
+        i++;
     ERR_clear_error();
+    if (i == sk_X509_num(all))
+        return error_set(error, -EKEYREJECTED, "%s does not belong to %s", papers->key.name,
+                         papers->certificate.name);
+    if (i > 0)
+        return error_set(error, -EKEYREJECTED,
+                         "%s has the certificate of the key as number %d: it must come first",
+                         papers->certificate.name, i + 1);
     return 0;
 }
 
-/* -- Contexts ---------------------------------------------------------------------------------- */
-
-/* The first certificate is the node's. Those that follow lead from there to the authority. */
-static int use_certificate(SSL_CTX *ssl, const struct engine_paper *paper, EVP_PKEY *key,
-                           const char *key_name, struct error *error)
+/* The first certificate is ours. Those that follow lead from there to the authority. */
+static bool use_chain(SSL_CTX *ssl, STACK_OF(X509) * all, EVP_PKEY *key)
 {
-    BIO *bio = open_paper(paper);
-    X509 *certificate = bio == NULL ? NULL : next_certificate(bio);
-    int code = 0;
+    bool is_used = SSL_CTX_use_certificate(ssl, sk_X509_value(all, 0)) == 1 &&
+                   SSL_CTX_use_PrivateKey(ssl, key) == 1;
 
-    if (certificate == NULL)
-        code = error_set(error, -EINVAL, "%s has no certificate in PEM", paper->name);
-    else if (X509_check_private_key(certificate, key) != 1)
-        code = error_set(error, -EKEYREJECTED, "%s does not belong to %s", key_name, paper->name);
-    else if (SSL_CTX_use_certificate(ssl, certificate) != 1 ||
-             SSL_CTX_use_PrivateKey(ssl, key) != 1)
-        code = engine_blame(error, -EINVAL, paper->name);
-    X509_free(certificate);
-    while (code == 0 && (certificate = next_certificate(bio)) != NULL)
-        if (SSL_CTX_add0_chain_cert(ssl, certificate) != 1) { /* else it is taken over */
-            X509_free(certificate);
-            code = engine_blame(error, -EINVAL, paper->name);
-        }
-    if (code == 0 && !is_at_end())
-        code = engine_blame(error, -EINVAL, paper->name);
-    BIO_free(bio);
-    ERR_clear_error();
-    return code;
+    for (int i = 1; i < sk_X509_num(all) && is_used; i++)
+        is_used = SSL_CTX_add1_chain_cert(ssl, sk_X509_value(all, i)) == 1;
+    return is_used;
 }
 
 static int use_identity(SSL_CTX *ssl, const struct engine_papers *papers, struct error *error)
 {
-    const struct engine_paper *paper = &papers->key;
-    BIO *bio = paper->text == NULL ? NULL : open_paper(paper);
-    EVP_PKEY *key =
-        bio == NULL ? NULL : PEM_read_bio_PrivateKey(bio, NULL, give_no_pass_phrase, NULL);
-    const int reason = ERR_GET_REASON(ERR_peek_last_error());
+    struct engine_pem pem;
+    EVP_PKEY *key = NULL;
+    int code = engine_pem_read(&pem, &papers->certificate, error);
 
-    BIO_free(bio);
-    ERR_clear_error();
-    if (key == NULL && paper->text == NULL)
-        return error_set(error, -EINVAL, "%s has no key: set CertificateKeyFile",
-                         papers->certificate.name);
-    if (key == NULL && reason == PEM_R_BAD_PASSWORD_READ)
-        return error_set(error, -EINVAL, "%s has a pass phrase: save the key without one",
-                         paper->name);
-    if (key == NULL)
-        return error_set(error, -EINVAL, "%s has no private key in PEM", paper->name);
-    int code = use_certificate(ssl, &papers->certificate, key, paper->name, error);
+    if (code == 0)
+        code = read_key(papers, &key, error);
+    if (code == 0)
+        code = check_key(papers, pem.certificates, key, error);
+    if (code == 0 && !use_chain(ssl, pem.certificates, key))
+        code = engine_blame(error, -EINVAL, papers->certificate.name);
     EVP_PKEY_free(key);
+    engine_pem_release(&pem);
     return code;
 }
 
-static int trust(SSL_CTX *ssl, const struct engine_paper *paper, struct error *error)
-{
-    BIO *bio = open_paper(paper);
-    X509 *certificate;
-    int count = 0, code = 0;
+/* -- Who is trusted ---------------------------------------------------------------------------- */
 
-    while (code == 0 && bio != NULL && (certificate = next_certificate(bio)) != NULL) {
-        if (X509_STORE_add_cert(SSL_CTX_get_cert_store(ssl), certificate) != 1 ||
-            SSL_CTX_add_client_CA(ssl, certificate) != 1)
-            code = engine_blame(error, -EINVAL, paper->name);
-        X509_free(certificate);
-        count++;
+static bool trust_pem(SSL_CTX *ssl, const struct engine_pem *pem)
+{
+    X509_STORE *store = SSL_CTX_get_cert_store(ssl);
+    const int count = sk_X509_num(pem->certificates);
+    bool is_done = true;
+
+    for (int i = 0; i < count && is_done; i++) {
+        X509 *one = sk_X509_value(pem->certificates, i);
+        is_done = X509_STORE_add_cert(store, one) == 1 &&
+                  (count > NAMED_AUTHORITIES_MAX || SSL_CTX_add_client_CA(ssl, one) == 1);
     }
-    if (code == 0 && !is_at_end())
+    for (int i = 0; i < sk_X509_CRL_num(pem->revocations) && is_done; i++)
+        is_done = X509_STORE_add_crl(store, sk_X509_CRL_value(pem->revocations, i)) == 1;
+    return is_done;
+}
+
+static int trust_paper(SSL_CTX *ssl, const struct engine_paper *paper, struct error *error)
+{
+    struct engine_pem pem;
+
+    if (paper->text == NULL)
+        return 0;
+    int code = engine_pem_read(&pem, paper, error);
+    if (code == 0 && !trust_pem(ssl, &pem))
         code = engine_blame(error, -EINVAL, paper->name);
-    if (code == 0 && count == 0)
-        code = error_set(error, -EINVAL, "%s has no certificate in PEM", paper->name);
-    BIO_free(bio);
+    engine_pem_release(&pem);
+    return code;
+}
+
+/* Whoever is trusted may be a root, an intermediate, or a single certificate. */
+static int trust(SSL_CTX *ssl, const struct engine_papers *papers, struct error *error)
+{
+    (void)X509_STORE_set_flags(SSL_CTX_get_cert_store(ssl), X509_V_FLAG_PARTIAL_CHAIN);
+    if (papers->trusts_system && SSL_CTX_set_default_verify_paths(ssl) != 1)
+        return engine_blame(error, -EINVAL, "the certificates that this system trusts");
+    int code = trust_paper(ssl, &papers->authorities, error);
+    return code == 0 ? trust_paper(ssl, &papers->more_authorities, error) : code;
+}
+
+int engine_trusts(const struct engine_papers *papers, struct error *error)
+{
+    SSL_CTX *ssl = SSL_CTX_new(TLS_method());
+    X509_STORE_CTX *store = X509_STORE_CTX_new();
+    struct engine_pem pem;
+    int code = engine_pem_read(&pem, &papers->certificate, error);
+
+    if (code == 0 &&
+        (ssl == NULL || store == NULL ||
+         X509_STORE_CTX_init(store, SSL_CTX_get_cert_store(ssl), sk_X509_value(pem.certificates, 0),
+                             pem.certificates) != 1))
+        code = engine_blame(error, -ENOMEM, papers->certificate.name);
+    if (code == 0)
+        code = trust(ssl, papers, error);
+    if (code == 0) {
+        X509_STORE_CTX_set_flags(store, X509_V_FLAG_PARTIAL_CHAIN | X509_V_FLAG_NO_CHECK_TIME);
+        code = X509_verify_cert(store) == 1;
+    }
+    X509_STORE_CTX_free(store);
+    SSL_CTX_free(ssl);
+    engine_pem_release(&pem);
     ERR_clear_error();
     return code;
 }
 
-/* Notes for which hosts a certificate is that was refused for that reason. */
-static int on_verified(int is_good, X509_STORE_CTX *store)
+/* Whether any list of its issuer names the certificate. The lists come from the file that says who is
+ * trusted, so their signatures and dates do not matter. OpenSSL's own check would refuse all clients of
+ * an authority that has no list, or whose list has expired. */
+static bool is_revoked(X509_STORE_CTX *store, X509 *certificate)
 {
-    SSL *ssl = X509_STORE_CTX_get_ex_data(store, SSL_get_ex_data_X509_STORE_CTX_idx());
-    struct engine *engine = SSL_get_app_data(ssl);
+    STACK_OF(X509_CRL) *lists = X509_STORE_CTX_get1_crls(store, X509_get_issuer_name(certificate));
+    X509_REVOKED *entry;
+    bool is_named = false;
+
+    for (int i = 0; i < sk_X509_CRL_num(lists); i++)
+        is_named |= X509_CRL_get0_by_cert(sk_X509_CRL_value(lists, i), &entry, certificate) == 1;
+    sk_X509_CRL_pop_free(lists, X509_CRL_free);
+    return is_named;
+}
+
+/* Notes the date, or the hosts, of a certificate that was refused because of them. */
+static void note_reason(struct engine *engine, X509_STORE_CTX *store)
+{
     const int code = X509_STORE_CTX_get_error(store);
     const bool is_early = code == X509_V_ERR_CERT_NOT_YET_VALID;
     char names[TLS_NAMES_MAX], date[DATE_SIZE];
 
-    if (is_good || engine->reason != NULL ||
-        (code != X509_V_ERR_HOSTNAME_MISMATCH && code != X509_V_ERR_IP_ADDRESS_MISMATCH &&
-         !is_early))
-        return is_good;
+    if (engine->reason != NULL || (code != X509_V_ERR_HOSTNAME_MISMATCH &&
+                                   code != X509_V_ERR_IP_ADDRESS_MISMATCH && !is_early))
+        return;
     engine->reason = malloc(sizeof names + 32);
     if (engine->reason == NULL)
-        return 0;
+        return;
     if (is_early) {
         const ASN1_TIME *begins = X509_get0_notBefore(X509_STORE_CTX_get_current_cert(store));
         (void)snprintf(engine->reason, sizeof names + 32,
                        "its certificate is not valid before %.*s UTC", DATE_MINUTE,
-                       date_text(unix_ms(begins), date));
-        return 0;
+                       date_text(engine_unix_ms(begins), date));
+        return;
     }
     engine_print_hosts(X509_STORE_CTX_get0_cert(store), names, sizeof names);
     (void)snprintf(engine->reason, sizeof names + 32, "its certificate is for %s",
                    names[0] == '\0' ? "no host" : names);
+}
+
+/* OpenSSL calls it for each certificate of the other side's chain. */
+static int on_verified(int is_good, X509_STORE_CTX *store)
+{
+    SSL *ssl = X509_STORE_CTX_get_ex_data(store, SSL_get_ex_data_X509_STORE_CTX_idx());
+
+    if (!is_good) {
+        note_reason(SSL_get_app_data(ssl), store);
+        return 0;
+    }
+    if (!is_revoked(store, X509_STORE_CTX_get_current_cert(store)))
+        return 1;
+    X509_STORE_CTX_set_error(store, X509_V_ERR_CERT_REVOKED);
     return 0;
 }
+
+/* -- Contexts ---------------------------------------------------------------------------------- */
 
 /* A client that comes again shows no certificate. If the one that it has shown has expired since, it
  * must begin anew, and is refused then. */
@@ -267,37 +229,28 @@ static SSL_TICKET_RETURN on_ticket(SSL *ssl, SSL_SESSION *session, const unsigne
     const X509 *certificate = is_good ? SSL_SESSION_get0_peer(session) : NULL;
 
     (void)name, (void)name_size, (void)context;
-    if (!is_good ||
-        (certificate != NULL && unix_ms(X509_get0_notAfter(certificate)) <= (uint64_t)now * 1000))
+    if (!is_good || (certificate != NULL &&
+                     engine_unix_ms(X509_get0_notAfter(certificate)) <= (uint64_t)now * 1000))
         return SSL_TICKET_RETURN_IGNORE_RENEW;
     return status == SSL_TICKET_SUCCESS ? SSL_TICKET_RETURN_USE : SSL_TICKET_RETURN_USE_RENEW;
 }
 
-/* Whoever is trusted may be an authority, or a single node. Nodes trust nobody else, and `raftkv` whom
- * the system trusts. */
+/* A node asks its clients for certificates only if it trusts somebody. */
 static int choose_trusted(SSL_CTX *ssl, enum tls_side side, const struct engine_papers *papers,
                           struct error *error)
 {
     const struct engine_paper *authorities = &papers->authorities;
+    const int demand = papers->is_certificate_needed ? SSL_VERIFY_FAIL_IF_NO_PEER_CERT : 0;
     uint8_t digest[SHA256_DIGEST_LENGTH];
-    int mode = SSL_VERIFY_PEER;
 
-    if (side == TLS_DIALS) {
-        (void)X509_VERIFY_PARAM_set_flags(SSL_CTX_get0_param(ssl), X509_V_FLAG_PARTIAL_CHAIN);
-        if (authorities->text == NULL && SSL_CTX_set_default_verify_paths(ssl) != 1)
-            return engine_blame(error, -EINVAL, "the certificates that this system trusts");
-    } else if (authorities->text == NULL) {
+    if (side == TLS_DIALLED && authorities->text == NULL)
         return 0;
-    } else if (papers->is_certificate_needed) {
-        mode |= SSL_VERIFY_FAIL_IF_NO_PEER_CERT;
+    SSL_CTX_set_verify(ssl, SSL_VERIFY_PEER | demand, on_verified);
+    if (side == TLS_DIALLED) { /* who is trusted no more must not go on with an old session */
+        (void)SHA256((const uint8_t *)authorities->text, authorities->size, digest);
+        (void)SSL_CTX_set_session_id_context(ssl, digest, sizeof digest);
     }
-    SSL_CTX_set_verify(ssl, mode, on_verified);
-    if (authorities->text == NULL)
-        return 0;
-    /* who is trusted no more must not go on with an old session */
-    (void)SHA256((const uint8_t *)authorities->text, authorities->size, digest);
-    (void)SSL_CTX_set_session_id_context(ssl, digest, sizeof digest);
-    return trust(ssl, authorities, error);
+    return trust(ssl, papers, error);
 }
 
 int engine_certify(struct engine_context *context, const struct engine_papers *papers,
@@ -347,15 +300,18 @@ int engine_expect(struct engine *engine, const char *host)
                : -EINVAL;
 }
 
+/* Names of users are in UTF-8, those in certificates also in UTF-16. */
 static bool copy_user(const ASN1_STRING *string, char user[TLS_USER_MAX])
 {
-    const int size = ASN1_STRING_length(string);
+    uint8_t *text = NULL;
+    const int size = ASN1_STRING_to_UTF8(&text, string);
+    const bool is_good = size < TLS_USER_MAX && engine_is_plain(text, size);
 
-    if (size >= TLS_USER_MAX || !is_plain(string))
-        return false;
-    memcpy(user, ASN1_STRING_get0_data(string), (size_t)size);
-    user[size] = '\0';
-    return true;
+    if (is_good)
+        (void)snprintf(user, TLS_USER_MAX, "%.*s", size, (const char *)text);
+    OPENSSL_free(text);
+    ERR_clear_error();
+    return is_good;
 }
 
 static bool find_uri(X509 *certificate, char user[TLS_USER_MAX])
@@ -375,10 +331,12 @@ bool engine_user(const struct engine *engine, uint64_t now_ms, char user[TLS_USE
 {
     X509 *certificate = engine_is_open(engine) ? SSL_get0_peer_certificate(engine->ssl) : NULL;
 
-    if (certificate == NULL || unix_ms(X509_get0_notAfter(certificate)) <= now_ms)
+    if (certificate == NULL || engine_unix_ms(X509_get0_notAfter(certificate)) <= now_ms)
         return false;
     const X509_NAME *subject = X509_get_subject_name(certificate);
-    const int at = X509_NAME_get_index_by_NID(subject, NID_commonName, -1);
+    int at = -1; /* the last one: those before it are folders, as in CN=Users/CN=ada */
+    for (int next; (next = X509_NAME_get_index_by_NID(subject, NID_commonName, at)) >= 0;)
+        at = next;
     if (at < 0)
         return find_uri(certificate, user);
     return copy_user(X509_NAME_ENTRY_get_data(X509_NAME_get_entry(subject, at)), user);

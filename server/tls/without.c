@@ -31,10 +31,16 @@ int engine_certify(struct engine_context *context, const struct engine_papers *p
     return refuse(error);
 }
 
-int engine_describe(const struct engine_paper *paper, const char *host,
+int engine_describe(const struct engine_paper *paper, const char *host, uint64_t unix_ms,
                     struct tls_certificate *found, struct error *error)
 {
-    (void)paper, (void)host, (void)found;
+    (void)paper, (void)host, (void)unix_ms, (void)found;
+    return refuse(error);
+}
+
+int engine_trusts(const struct engine_papers *papers, struct error *error)
+{
+    (void)papers;
     return refuse(error);
 }
 

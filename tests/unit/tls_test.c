@@ -724,9 +724,10 @@ START_TEST(no_bad_certificate_replaces_a_good_one)
     const struct tls_identity other = make(&authority, "node", "db1", -1, 1);
     const struct tls_identity old = make(&authority, "node", "db0", -2, -1);
     const struct tls_identity newer = make(&authority, "node", "db0", -1, 3);
-    struct tls_identity half = newer, locked = newer;
+    struct tls_identity half = newer, locked = newer, upside_down = newer;
     struct error error;
 
+    strcat(strcpy(upside_down.certificate, authority.certificate), newer.certificate);
     half.certificate[strlen(half.certificate) / 2] = '\0';
     strcpy(locked.key, "-----BEGIN ENCRYPTED PRIVATE KEY-----\nAAAA\n"
                        "-----END ENCRYPTED PRIVATE KEY-----\n");
@@ -742,6 +743,7 @@ START_TEST(no_bad_certificate_replaces_a_good_one)
     } bad[] = {
         { other, "is for db1, not db0" },
         { old, "expired on " },
+        { upside_down, "begins with an authority: the node's certificate must come first" },
         { half, "has no certificate in PEM" },
         { locked, "has no private key in PEM" },
         { { .key = "" }, "has no certificate in PEM" },

@@ -76,12 +76,18 @@ int engine_certify(struct engine_context *context, const struct engine_papers *p
     return 0;
 }
 
-int engine_describe(const struct engine_paper *paper, const char *host,
+int engine_describe(const struct engine_paper *paper, const char *host, uint64_t unix_ms,
                     struct tls_certificate *found, struct error *error)
 {
-    (void)paper, (void)host, (void)error;
+    (void)paper, (void)host, (void)unix_ms, (void)error;
     *found = (struct tls_certificate){ .ends_ms = UINT64_MAX, .is_for_host = true };
     return 0;
+}
+
+int engine_trusts(const struct engine_papers *papers, struct error *error)
+{
+    (void)papers, (void)error;
+    return 1;
 }
 
 void engine_context_free(struct engine_context *context)
