@@ -113,6 +113,24 @@ def a_full_disk_refuses_writes_and_nothing_else(build):
             check(connection.ask(b"get after\r\n").value == b"x", "after a restart too")
 
 
+def scripts_do_not_overfill_a_disk(build):
+    """One that writes nothing needs an entry once a key's time is over. Those of one turn need room together."""
+    with small_disk() as place, Cluster(build, 1, CALM, LIMITS, directory=place) as cluster:
+        node = cluster.start()
+        write = ("EVAL", "for i = 1, 100 do redis.call('SET', i, ARGV[1], 'PX', 300 + 5 * i) end", 0, "v" * 30)
+        read = ("EVAL", "return redis.call('EXISTS', 1)", 0)
+        with Resp(node.client_port) as client:
+            client.ask(*read)
+            ballast = fill_up(place)
+            eventually("the disk is full", lambda: client.ask_all([write] * 13)[-1].startswith(b"-OOM"))
+            eventually("to the last block", lambda: client.ask("PEXPIRE", 1, 300).startswith(b"-OOM"))
+            eventually("a script is refused", lambda: client.ask(*read).startswith(b"-CLUSTERDOWN"))
+        ballast.unlink()
+        eventually("the keys' ends are logged", lambda: node.status()["keys"] == "0")
+        with Resp(node.client_port) as client:
+            check(client.value(*read) == 0, "with space, scripts run again")
+
+
 def a_full_disk_refuses_calls_after_an_upgrade(build):
     """The new leader cannot raise the feature level, and no request waits for that."""
     released = build_released()
@@ -357,7 +375,8 @@ def elections_do_not_use_up_a_full_disk(build):
         poor.kill()
 
 
-run(a_full_disk_refuses_writes_and_nothing_else, a_full_disk_refuses_calls_after_an_upgrade,
+run(a_full_disk_refuses_writes_and_nothing_else, scripts_do_not_overfill_a_disk,
+    a_full_disk_refuses_calls_after_an_upgrade,
     a_disk_is_nearly_full_until_there_is_more_than_enough,
     a_disk_that_copies_what_is_overwritten_is_like_any_other, one_full_follower_stops_nobody,
     a_full_majority_refuses_writes_by_name, nearly_full_disks_keep_their_leader,

@@ -101,13 +101,24 @@ void node_retry_held_writes(struct node *node)
 }
 
 /* A limit of the process can stop the log from growing, just as a full disk does. */
-static const char *why_no_room(const struct node *node)
+static const char *why_log_is_full(const struct node *node)
 {
     int code = storage_shortage(node->storage);
 
     return code == -EFBIG || code == -EMFILE || code == -ENFILE
                ? error_reason(code)
                : "disk: no space left: `raftkv status` says where";
+}
+
+const char *node_why_no_room(const struct node *node, size_t size)
+{
+    size_t batch_size = node->waiting.size + node->scripts.commands.size;
+
+    if (!storage_room(node->storage, batch_size + size + ENTRY_HEADER_SIZE, false))
+        return why_log_is_full(node);
+    if (raft_majority_room(&node->raft, true) == RAFT_NO_ROOM) /* this node has room: see above */
+        return "disk: a majority of the nodes has no space left: `raftkv status` says where";
+    return NULL;
 }
 
 const char *node_why_full(const struct node *node, const struct kv_command *command,
@@ -137,11 +148,7 @@ const char *node_why_full(const struct node *node, const struct kv_command *comm
         kv_stats(node->kv, &stats);
     if (cost->grown > 0 && stats.memory_bytes + grown_ahead + cost->grown > limits->store_bytes)
         return "memory (StoreBytes): delete keys, or raise the limit";
-    if (!storage_room(node->storage, waiting->size + size + ENTRY_HEADER_SIZE, false))
-        return why_no_room(node);
-    if (raft_majority_room(&node->raft, true) == RAFT_NO_ROOM) /* this node has room: see above */
-        return "disk: a majority of the nodes has no space left: `raftkv status` says where";
-    return NULL;
+    return node_why_no_room(node, size);
 }
 
 /* What the call of a request costs, after the writes of its client that are under way. */

@@ -33,6 +33,8 @@ const char *node_leader_address(struct node *node);
 /* Refuses the request: now, or after the requests before it. `counter` counts refusals. */
 enum client_verdict node_refuse(struct client *client, const struct request *request,
                                 enum reply_error error, const char *text, uint64_t *counter);
+/* Returns why the disks have no room for `size` more bytes in the turn's batch, or NULL if they have. */
+const char *node_why_no_room(const struct node *node, size_t size);
 /* Returns why the command cannot enter the log now, or NULL if it can. `cost` is the cost of its
  * calls. */
 const char *node_why_full(const struct node *node, const struct kv_command *command,

@@ -312,6 +312,16 @@ static void make_command(struct node *node, struct kv_command *command)
     *command = kv_command_of(&scripts->scratch.call);
 }
 
+/* Makes the command of a program that has written nothing and has seen ahead. It moves the log clock,
+ * and lacks the request's identity, which would say that it has written (outcomes.h). Returns false
+ * if the disks have no room for it. */
+static bool make_clock_command(struct node *node, struct kv_command *command)
+{
+    node_log_saying(node, (const uint8_t *)"", 0);
+    make_command(node, command);
+    return node_why_no_room(node, kv_command_size(command)) == NULL;
+}
+
 /* Adds the operation with the answer. In front of it is the request, with its size first
  * (server/client/relay.h): if this leader is deposed, the next one gets it (deposed.h). The node that
  * forwards a request has that itself. */
@@ -388,7 +398,7 @@ enum client_verdict node_take_script(struct node *node, struct client *client,
     scripts->rights = node_rights(node, request->rights);
     run_program(node, &request->call, &answer);
     scripts->client = NULL;
-    bool is_over = scripts->program.budget.reached != NULL;
+    bool is_over = scripts->program.budget.reached != NULL, has_room = true;
     if (is_over) {
         scripts->program.count = 0;
         client_note_limit(client, &request->call, scripts->program.budget.reached);
@@ -397,19 +407,24 @@ enum client_verdict node_take_script(struct node *node, struct client *client,
         make_command(node, &command);
         node_identify(client, &command);
     } else if (has_seen_ahead(node)) {
-        /* Without the request's identity, which would say that it has written (outcomes.h). */
-        node_log_saying(node, (const uint8_t *)"", 0);
-        make_command(node, &command);
+        has_room = make_clock_command(node, &command);
     }
-    wait_for_answer(node, client, request, scripts->program.count > 0 ? &command : NULL, &answer);
-    if (scripts->program.count > 0)
-        node_serve_behind(node, command.call);
+    if (has_room) {
+        wait_for_answer(node, client, request, scripts->program.count > 0 ? &command : NULL,
+                        &answer);
+        if (scripts->program.count > 0)
+            node_serve_behind(node, command.call);
+    }
     scripts->answer_bytes += answer.size;
     if (is_over || os_now_ns(node->os) - scripts->began_ns > TURN_NS ||
         scripts->answer_bytes > TURN_ANSWER_BYTES ||
         scripts->commands.size > node->config->limits.batch_bytes)
         scripts->turn = SCRIPTS_DONE;
     buffer_release(&answer);
+    if (!has_room)
+        return node_refuse(client, request, REPLY_UNAVAILABLE,
+                           "a key has expired, but the disks have no room to log that",
+                           &node->counters.unavailable);
     return CLIENT_PENDING;
 }
 
