@@ -106,6 +106,7 @@ static uint64_t next_deadline(const struct node *node)
     sooner(&deadline, node_deposed_deadline_ns(node));
     sooner(&deadline, node_reads_deadline_ns(node));
     sooner(&deadline, node_waits_deadline_ns(node));
+    sooner(&deadline, node_wanted_deadline_ns(node));
     sooner(&deadline, node_group_deadline_ns(node));
     sooner(&deadline, node_admin_deadline_ns(node));
     sooner(&deadline, node_service_deadline_ns(node));

@@ -406,6 +406,22 @@ void node_propose_batch(struct node *node)
     }
 }
 
+/* A ticket is the number of the round that collects reads, plus 1. */
+uint64_t node_confirm_leader(struct node *node)
+{
+    return node->waiting.ticket_last = node->waiting.round_last + 1;
+}
+
+/* Whether a ticket has no open round: it is new, or node_fail_waiting() has dropped its round. */
+static bool has_lone_ticket(const struct node *node)
+{
+    const struct node_waiting *waiting = &node->waiting;
+
+    return waiting->ticket_confirmed < waiting->ticket_last && node->raft.role == RAFT_LEADER &&
+           (waiting->ticket_last > waiting->round_last ||
+            waiting->round_first == waiting->round_last);
+}
+
 void node_open_round(struct node *node)
 {
     struct node_waiting *waiting = &node->waiting;
@@ -413,7 +429,7 @@ void node_open_round(struct node *node)
     struct node_round *collecting = node_collecting_round(waiting);
     const uint64_t newest = node->raft.round;
 
-    if (collecting->ops.count == 0 || !node_round_can_open(node))
+    if ((collecting->ops.count == 0 && !has_lone_ticket(node)) || !node_round_can_open(node))
         return;
     node_step(node, &event, NULL);
     if (node->phase == NODE_FAILED)
@@ -442,7 +458,7 @@ void node_answer_rounds(struct node *node)
         node_answer_reads(node, &round->ops, &waiting->ended);
         op_spares_give(&waiting->spares, &round->ops);
         round->round = round->needed = 0;
-        waiting->round_first++;
+        waiting->ticket_confirmed = ++waiting->round_first;
     }
 }
 
@@ -534,6 +550,7 @@ void node_fail_waiting(struct node *node, const char *why)
         abort();
     gather_all(node, &all);
     assert(all.count + node->reads.count + node->reads.ended.count == waiting->count);
+    node_wanted_dropped(node);
     waiting->round_first = waiting->round_last;
     waiting->batch_first = ++waiting->batch_last;
     waiting->grown_before = waiting->moved_before = waiting->given_before = 0;

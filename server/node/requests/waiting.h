@@ -65,6 +65,7 @@ struct node_waiting {
     uint64_t grown_before, moved_before, given_before; /* sums over all of them */
     struct node_round rounds[NODE_ROUNDS_MAX]; /* a ring; the last round still collects reads */
     uint64_t round_first, round_last;
+    uint64_t ticket_last, ticket_confirmed; /* see node_confirm_leader() */
     struct op_list ended; /* released reads that wait for a key to expire (ended.h) */
 };
 
@@ -111,6 +112,9 @@ void node_end_batch(struct node *node);
 bool node_can_propose_batch(const struct node *node); /* if not, only an event can change that */
 void node_propose_batch(struct node *node);
 void node_open_round(struct node *node);
+/* Asks for a read round without a read. The ticket that it returns is at most `ticket_confirmed` once
+ * a majority has confirmed, after this call, that this node leads. */
+uint64_t node_confirm_leader(struct node *node);
 /* Releases the reads of all rounds up to `released->round`. */
 void node_release_reads(struct node *node, const struct raft_released *released);
 /* Answers everything that waits here, because this node no longer leads or its entries do not

@@ -1,5 +1,6 @@
 #include "server/node/requests/waits.h"
 
+#include <inttypes.h>
 #include <stddef.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -27,6 +28,7 @@ void node_waits_init(struct node_waits *waits)
     list_init(&waits->untold);
     list_init(&waits->told);
     list_init(&waits->woken);
+    list_init(&waits->back);
 }
 
 /* At least half of the places are free, so the next one is near. */
@@ -138,6 +140,8 @@ void node_complete_wait(struct node *node, struct wait *wait)
 }
 
 static const char stopping[] = "this node is stopping: use another one";
+const char node_cannot_deliver[] =
+    "this node is behind the leader, or its disk is full or hangs: use another one";
 
 /* The leader has logged nothing for the wait, and will not. */
 static void answer_end(struct node *node, struct wait *wait)
@@ -175,6 +179,19 @@ static bool may_be_served(const struct wait *wait)
     return wait->is_known || wait->is_doubted;
 }
 
+/* The wait has no client any more. If the leader knows it, it stays until the leader is told. */
+static void forget(struct node *node, struct wait *wait)
+{
+    if (!wait->is_known) {
+        drop(node, wait);
+        return;
+    }
+    wait->end = WAIT_LEFT;
+    heap_remove(&node->waits.due, &wait->due);
+    list_remove(&wait->in_list);
+    list_append(&node->waits.untold, &wait->in_list);
+}
+
 /* Ends a wait of which the leader says nothing. If an element still comes, it is put back. */
 static void give_up(struct node *node, struct wait *wait, const char *why)
 {
@@ -190,7 +207,7 @@ static void give_up(struct node *node, struct wait *wait, const char *why)
     node->counters.unknown_outcome += is_unknown;
     node->counters.unavailable += !is_unknown;
     answer(wait, NULL, &reply);
-    drop(node, wait);
+    forget(node, wait);
 }
 
 /* -- The beginning and the end ----------------------------------------------------------------- */
@@ -262,7 +279,7 @@ static void end(struct node *node, struct wait *wait, enum wait_end why)
     if (wait->end != WAIT_GOES_ON)
         return;
     wait->end = why;
-    if (wait->readers != NULL) {
+    if (wait->readers != NULL || (why != WAIT_TIMED_OUT && !may_be_served(wait))) {
         answer_end(node, wait);
         drop(node, wait);
         return;
@@ -283,11 +300,7 @@ static void leave(struct node *node, struct wait *wait)
 
     wait->noreply = true;
     answer(wait, NULL, &none);
-    wait->end = WAIT_GOES_ON;
-    if (wait->is_known)
-        end(node, wait, WAIT_LEFT);
-    else
-        drop(node, wait);
+    forget(node, wait);
 }
 
 void node_on_unblock(void *context, struct client *client, enum client_unblock why)
@@ -311,10 +324,10 @@ static void end_due(struct node *node)
         struct wait *wait = WAIT_OF(first, due);
         if (wait->end == WAIT_GOES_ON)
             end(node, wait, WAIT_TIMED_OUT);
-        else if (wait->client != NULL)
+        else if (may_be_served(wait) || node->waits.state == WAITS_CLOSED)
             give_up(node, wait, "no leader has answered in time");
         else
-            drop(node, wait);
+            give_up(node, wait, node_cannot_deliver);
     }
 }
 
@@ -366,6 +379,7 @@ static void note_loss(struct node *node, const char *why)
 void node_miss_waits(struct node *node)
 {
     const struct node_waits *waits = &node->waits;
+    uint32_t clients = 0;
 
     node_all_keys_changed(node);
     for (uint32_t i = 0; i < waits->capacity; i++) {
@@ -374,12 +388,16 @@ void node_miss_waits(struct node *node)
             continue;
         if (wait->client != NULL) {
             give_up(node, wait, "this node was behind, and got a snapshot instead of the log");
-            continue;
-        }
-        if (wait->end != WAIT_LEFT)
+            clients++;
+        } else if (wait->end != WAIT_LEFT) {
             note_loss(node, "a snapshot may cover the entry that puts it back");
-        drop(node, wait);
+            drop(node, wait);
+        }
     }
+    if (clients > 0)
+        logger_write(&node->logger, LOGGER_WARN,
+                     "elements may be lost: a snapshot may cover what waiting clients have taken",
+                     "clients=%" PRIu32, clients);
 }
 
 /* -- The leader -------------------------------------------------------------------------------- */
@@ -510,6 +528,11 @@ static void tell_leader(struct node *node)
     }
 }
 
+static bool has_caught_up(const struct node *node)
+{
+    return !list_is_empty(&node->waits.back) && node->applied_index >= node->waits.back_index;
+}
+
 void node_waits_turn(struct node *node)
 {
     struct node_waits *waits = &node->waits;
@@ -521,6 +544,8 @@ void node_waits_turn(struct node *node)
     if (why != NULL)
         do_without_leader(node, why);
     node_readers_turn(node);
+    if (has_caught_up(node) && node->now_ns >= waits->back_ns)
+        list_move(&waits->back, &waits->untold);
     if (!list_is_empty(&waits->untold) || !list_is_empty(&waits->told))
         keep_in_touch(node);
     tell_leader(node);
@@ -537,9 +562,30 @@ uint64_t node_waits_deadline_ns(const struct node *node)
         return NODE_AT_ONCE;
     if (waits->due.count > 0)
         sooner(&deadline_ns, heap_first(&waits->due)->rank);
+    if (has_caught_up(node))
+        sooner(&deadline_ns, waits->back_ns);
     if (alone_ns > node->now_ns) /* later, no wait is left that it ends */
         sooner(&deadline_ns, alone_ns);
     return deadline_ns;
+}
+
+/* A node with a full disk may have all entries, and is passed over all the same. So it asks again only
+ * after a heartbeat. */
+static void take_back(struct node *node, struct wait *wait, uint64_t needed)
+{
+    struct node_waits *waits = &node->waits;
+
+    if (wait->end == WAIT_STOPPED || wait->end == WAIT_UNBLOCKED) {
+        answer_end(node, wait);
+        drop(node, wait);
+        return;
+    }
+    wait->is_known = false;
+    wait->sent = 0;
+    list_remove(&wait->in_list);
+    list_append(&waits->back, &wait->in_list);
+    waits->back_index = needed;
+    waits->back_ns = node->now_ns + node->raft.heartbeat_ms * NODE_NS_PER_MS;
 }
 
 /* What the leader says. */
@@ -553,6 +599,8 @@ static void hear(struct node *node, uint32_t from, const struct peer_wait *messa
     const bool is_open = wait != NULL && wait->client != NULL && wait->is_known;
     if (message->kind == PEER_WAITS_BEGUN && waits->state == WAITS_ASKED) {
         waits->needed = message->number;
+    } else if (message->kind == PEER_WAIT_REFUSED && is_open && message->needed != 0) {
+        take_back(node, wait, message->needed);
     } else if (message->kind == PEER_WAIT_REFUSED && is_open) {
         answer_no_space(node, wait, message);
         drop(node, wait);
@@ -784,6 +832,8 @@ bool node_apply_wait(struct node *node, const struct kv_command *command)
         return false;
     struct waiter *waiter = node_wanted_find(node, command);
     const bool is_ours = command->client == waits->home && waits->home != 0;
+    if (waiter == NULL)
+        node_wanted_forgotten(node, command);
     if (waiter == NULL && !is_ours)
         return false;
     const struct wait *wait = is_ours ? find(waits, command->sequence) : NULL;

@@ -13,6 +13,10 @@
  *   - A wait ends without an element only after the leader has said that it has logged nothing for
  *     it, and will not.
  *
+ * If this node ends a wait in any other way, it tells the leader, which would serve it otherwise. While
+ * this node is behind, the leader may give a wait back (wanted.h). Its client goes on waiting, and the
+ * wait is told again when this node has caught up.
+ *
  * If the client has gone when the element comes, it is put back where it was taken from: by a wait
  * without a client, whose call the leader logs at once. If the key has gone with the element, it
  * comes back with its expiry. What BLMOVE has moved stays; and
@@ -63,7 +67,7 @@ enum wait_end {
 /* Only waits.c and readers.c look into it. */
 struct wait {
     struct heap_item due;     /* when its time is up, or its end is in doubt for too long */
-    struct list_link in_list; /* `untold` or `told`; a wait that reads is in neither */
+    struct list_link in_list; /* `untold`, `told` or `back`; a wait that reads is in none */
     uint64_t number, began_ns;
     struct client *client; /* NULL: puts something back, or the client has gone */
     struct reader
@@ -92,6 +96,8 @@ struct node_waits {
     struct heap due;
     struct list_link untold, told; /* waits of which the leader is to be told something; the rest */
     struct list_link woken;        /* readers.h */
+    struct list_link back;         /* the leader has given them back: they are told again */
+    uint64_t back_index, back_ns;  /* once this entry is applied, and not before this time */
 
     enum node_waits_state state;
     uint32_t leader;
@@ -101,6 +107,8 @@ struct node_waits {
     struct buffer answer;    /* of the call that is applied, if its client has gone */
     int64_t expires_unix_ms; /* when its key was to expire before; -1: never */
 };
+
+extern const char node_cannot_deliver[]; /* the error of a wait that was given back */
 
 void node_waits_init(struct node_waits *waits);
 void node_waits_release(struct node *node);
@@ -122,7 +130,7 @@ void node_on_wait(void *context, uint32_t from, const struct peer_wait *message)
 void node_send_wait(struct node *node, uint32_t to, const struct peer_wait *message);
 /* Call it when the link to `peer` is lost. */
 void node_waits_lost(struct node *node, uint32_t peer);
-/* Call it when a snapshot has replaced the store. */
+/* Call it when a snapshot replaces the store. */
 void node_miss_waits(struct node *node);
 /* Call it once a turn. */
 void node_waits_turn(struct node *node);

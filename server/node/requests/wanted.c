@@ -1,6 +1,7 @@
 #include "server/node/requests/wanted.h"
 
 #include <assert.h>
+#include <inttypes.h>
 #include <stdlib.h>
 #include <string.h>
 
@@ -21,11 +22,14 @@ struct waiter {
     struct list_link in_list; /* `fresh`, `returning` or `ended` */
     struct wanted_home *home;
     uint64_t number;
-    uint64_t after; /* the first look shows all acknowledged writes, once this entry is applied */
-    bool moves;     /* it is a BLMOVE */
-    bool is_free;   /* it was looked for, and waits for an element */
-    bool is_taken;  /* a call was logged for it, and is not applied yet */
-    bool is_over;   /* its node wants to hear that it has ended */
+    uint64_t after;  /* the first look shows all acknowledged writes, once this entry is applied */
+    uint64_t batch;  /* that has its call, if it is taken */
+    uint64_t ticket; /* of the read round after its end, if it is over */
+    bool moves;      /* it is a BLMOVE */
+    bool is_free;    /* it was looked for, and waits for an element */
+    bool is_taken;   /* a call was logged for it, and is not applied yet */
+    bool is_over;    /* its node wants to hear that it has ended */
+    bool goes_back;  /* to its node, which is passed over */
     const char *no_space; /* why it is refused; NULL: it is not */
     uint32_t want_count, size;
     uint8_t *call;
@@ -59,6 +63,35 @@ void node_wanted_changed(struct node *node, struct awaited_key *key)
         list_append(&node->wanted.changed, &key->in_changed);
 }
 
+static void keep_number(void *context, const struct kv_answer *answer)
+{
+    int64_t *number = context;
+
+    *number = answer->type == KV_ANSWER_NUMBER ? answer->number : -1;
+}
+
+/* How many elements the key has in the store; -1: its value is of another type, or its group has
+ * gone. */
+static int64_t count_there(const struct node *node, const struct awaited_key *key)
+{
+    static const enum kv_opcode counts[] = {
+        [AWAITED_LIST] = KV_CALL_LLEN,
+        [AWAITED_SORTED_SET] = KV_CALL_ZCARD,
+        [AWAITED_GROUP] = KV_CALL_XINFO,
+    };
+    struct kv_call call = { .opcode = counts[key->kind], .database = key->database };
+    int64_t number = 0;
+    const struct kv_listener listener = { .tell = keep_number, .context = &number };
+
+    kv_call_add(&call, key->bytes, key->size);
+    if (key->kind == AWAITED_GROUP) {
+        call.numbers[0] = KV_INFO_UNREAD;
+        kv_call_add(&call, key->bytes + key->size, key->group_size);
+    }
+    kv_ask(node->kv, &call, log_clock_ms(&node->clock, node->now_ns), &listener);
+    return number;
+}
+
 /* -- Waits ------------------------------------------------------------------------------------- */
 
 /* Puts the wait among those that are served at its keys, or takes it out. */
@@ -66,11 +99,48 @@ static void line_up(struct waiter *waiter)
 {
     for (uint32_t i = 0; i < waiter->want_count; i++) {
         struct want *want = &waiter->wants[i];
-        if (waiter->is_free && !waiter->home->is_silent)
+        if (waiter->is_free && waiter->home->state == WANTED_ABLE)
             heap_add(&want->key->free, &want->in_key);
         else
             heap_remove(&want->key->free, &want->in_key);
     }
+}
+
+/* Nothing more is logged for the wait, and its node is to be told so. */
+static void finish(struct node *node, struct waiter *waiter)
+{
+    waiter->is_free = false;
+    line_up(waiter);
+    list_remove(&waiter->in_list);
+    list_append(&node->wanted.ended, &waiter->in_list);
+}
+
+static void give_back(struct node *node, struct waiter *waiter)
+{
+    waiter->goes_back = true;
+    finish(node, waiter);
+}
+
+/* The wait has found nothing. */
+static void let_wait(struct node *node, struct waiter *waiter)
+{
+    list_remove(&waiter->in_list);
+    if (waiter->is_over) {
+        finish(node, waiter);
+    } else if (waiter->home->state == WANTED_NEEDS_SNAPSHOT) {
+        give_back(node, waiter);
+    } else {
+        waiter->is_free = true;
+        line_up(waiter);
+    }
+}
+
+static bool finds_something(const struct node *node, const struct waiter *waiter)
+{
+    for (uint32_t i = 0; i < waiter->want_count; i++)
+        if (count_there(node, waiter->wants[i].key) != 0)
+            return true;
+    return false;
 }
 
 static void look_again(struct node *node, const struct waiter *waiter)
@@ -288,8 +358,6 @@ static void take_call(struct node *node, struct wanted_home *home, const struct 
 
 void node_wanted_take(struct node *node, uint32_t from, const struct peer_wait *message)
 {
-    struct node_wanted *wanted = &node->wanted;
-
     if (node->raft.role != RAFT_LEADER || message->term != node->raft.term || message->home == 0)
         return;
     struct wanted_home *home = home_of(node, from);
@@ -311,8 +379,11 @@ void node_wanted_take(struct node *node, uint32_t from, const struct peer_wait *
     if (waiter == NULL)
         return; /* it has been served: the log tells its node */
     waiter->is_over = true;
-    if (!waiter->is_taken && !is_linked(&waiter->in_list))
-        list_append(&wanted->ended, &waiter->in_list);
+    waiter->ticket = node_confirm_leader(node);
+    if (!waiter->is_free)
+        return;
+    waiter->goes_back = home->state != WANTED_ABLE && finds_something(node, waiter);
+    finish(node, waiter);
 }
 
 /* The last entry must cover all that was logged for the node's former waits, which may still be in the
@@ -338,19 +409,23 @@ static void tell_ended(struct node *node)
 {
     struct list_link *ended = &node->wanted.ended, *next;
 
+    node->wanted.ticket_seen = node->waiting.ticket_confirmed;
     for (struct list_link *at = ended->next; at != ended; at = next) {
         struct waiter *waiter = WITHIN(at, struct waiter, in_list);
-        const char *why = waiter->no_space;
+        const char *why = waiter->goes_back ? node_cannot_deliver : waiter->no_space;
         const uint32_t to = waiter->home->node;
         const struct peer_wait message = { .term = node->raft.term,
                                            .home = waiter->home->identity,
                                            .number = waiter->number,
+                                           .needed =
+                                               waiter->goes_back ? node->raft.commit_index : 0,
                                            .kind =
                                                why == NULL ? PEER_WAIT_ENDED : PEER_WAIT_REFUSED,
                                            .size = why == NULL ? 0 : (uint32_t)strlen(why),
                                            .bytes = (const uint8_t *)why };
         next = at->next;
-        if (node_stream_room(node, to) <= message.size)
+        if ((why == NULL && waiter->ticket > node->waiting.ticket_confirmed) ||
+            node_stream_room(node, to) <= message.size)
             continue;
         free_waiter(node, waiter);
         node_send_wait(node, to, &message);
@@ -414,6 +489,7 @@ static bool serve(struct node *node, struct waiter *waiter, const struct awaited
     if (!is_logged && (no_space == NULL || waiter->want_count == 0))
         return false;
     waiter->is_taken = is_logged;
+    waiter->batch = node->waiting.batch_last;
     waiter->no_space = no_space;
     list_remove(&waiter->in_list);
     if (!is_logged)
@@ -550,35 +626,6 @@ void node_serve_behind(struct node *node, const struct kv_call *call)
             serve_behind(node, &one, watched == 0 && one.opcode != KV_CALL_LMOVE);
 }
 
-static void keep_number(void *context, const struct kv_answer *answer)
-{
-    int64_t *number = context;
-
-    *number = answer->type == KV_ANSWER_NUMBER ? answer->number : -1;
-}
-
-/* How many elements the key has in the store; -1: its value is of another type, or its group has
- * gone. */
-static int64_t count_there(const struct node *node, const struct awaited_key *key)
-{
-    static const enum kv_opcode counts[] = {
-        [AWAITED_LIST] = KV_CALL_LLEN,
-        [AWAITED_SORTED_SET] = KV_CALL_ZCARD,
-        [AWAITED_GROUP] = KV_CALL_XINFO,
-    };
-    struct kv_call call = { .opcode = counts[key->kind], .database = key->database };
-    int64_t number = 0;
-    const struct kv_listener listener = { .tell = keep_number, .context = &number };
-
-    kv_call_add(&call, key->bytes, key->size);
-    if (key->kind == AWAITED_GROUP) {
-        call.numbers[0] = KV_INFO_UNREAD;
-        kv_call_add(&call, key->bytes + key->size, key->group_size);
-    }
-    kv_ask(node->kv, &call, log_clock_ms(&node->clock, node->now_ns), &listener);
-    return number;
-}
-
 /* Returns false if the batch has no room now. A key whose calls are under way is marked again when they
  * are applied. */
 static bool look_at_key(struct node *node, struct awaited_key *key)
@@ -608,14 +655,12 @@ static bool look_at_key(struct node *node, struct awaited_key *key)
  * under way may empty some. */
 static bool look_for(struct node *node, struct waiter *waiter)
 {
-    for (uint32_t i = 0; i < waiter->want_count; i++)
-        if (count_there(node, waiter->wants[i].key) != 0)
-            return serve(node, waiter, NULL, true);
-    list_remove(&waiter->in_list);
-    waiter->is_free = true;
-    line_up(waiter);
-    if (waiter->is_over)
-        list_append(&node->wanted.ended, &waiter->in_list);
+    if (!finds_something(node, waiter))
+        let_wait(node, waiter);
+    else if (waiter->home->state != WANTED_ABLE)
+        give_back(node, waiter);
+    else
+        return serve(node, waiter, NULL, true);
     return true;
 }
 
@@ -628,28 +673,70 @@ static struct waiter *next_fresh(const struct node *node)
     return next != NULL && next->after <= node->applied_index ? next : NULL;
 }
 
-/* The shortest election timeout is a few heartbeats. */
-static bool is_silent(const struct node *node, uint32_t id)
+/* -- Nodes that cannot deliver ----------------------------------------------------------------- */
+
+/* A follower that is far behind reaches the watched entry at some time too. It stays late until it has
+ * reached one in time. */
+static void watch_pace(const struct node *node, const struct raft_peer *peer,
+                       struct wanted_pace *pace)
 {
-    if (id == node->self->id)
-        return false;
-    const struct raft_peer *peer = raft_find_peer(&node->raft, id);
-    return peer == NULL ||
-           node->now_ns / NODE_NS_PER_MS > raft_silent_since_ms(peer) + node->raft.election_ms_min;
+    const struct raft *raft = &node->raft;
+    const uint64_t limit_ms = raft->election_ms_min + raft_patience_ms(peer->disk_ms);
+    const bool is_new = pace->node != peer->id || pace->committed_ns == 0;
+    const bool is_overdue = !is_new && peer->match < raft->commit_index &&
+                            node->now_ns - pace->committed_ns > limit_ms * NODE_NS_PER_MS;
+
+    if (is_new || peer->match >= pace->index)
+        *pace = (struct wanted_pace){ peer->id, raft->commit_index, node->now_ns, is_overdue };
+    else
+        pace->is_late |= is_overdue;
+}
+
+/* The shortest election timeout is a few heartbeats. */
+static enum wanted_state state_of(const struct node *node, uint32_t id)
+{
+    const struct raft *raft = &node->raft;
+    const struct raft_peer *peer = raft_find_peer(raft, id);
+
+    if (peer == NULL)
+        return id == node->self->id ? WANTED_ABLE : WANTED_SILENT;
+    if (peer->needs_snapshot)
+        return WANTED_NEEDS_SNAPSHOT;
+    if (node->now_ns / NODE_NS_PER_MS > raft_silent_since_ms(peer) + raft->election_ms_min)
+        return WANTED_SILENT;
+    if (peer->full)
+        return WANTED_FULL;
+    return node->wanted.paces[peer - raft->peers].is_late ? WANTED_LATE : WANTED_ABLE;
 }
 
 static void watch_home(struct node *node, struct wanted_home *home)
 {
-    if (home->is_silent == is_silent(node, home->node))
+    static const char *const reasons[] = {
+        [WANTED_SILENT] = "it does not reply",
+        [WANTED_FULL] = "its disk is full",
+        [WANTED_LATE] = "it lacks committed entries",
+        [WANTED_NEEDS_SNAPSHOT] = "it needs a snapshot",
+    };
+    const enum wanted_state state = state_of(node, home->node);
+    uint32_t count = 0;
+
+    if (home->state == state)
         return;
-    home->is_silent = !home->is_silent;
+    home->state = state;
     for (uint32_t i = 0; i < home->capacity; i++) {
         if (home->waiters[i] == NULL || !home->waiters[i]->is_free)
             continue;
-        line_up(home->waiters[i]);
+        let_wait(node, home->waiters[i]);
         look_again(node, home->waiters[i]);
+        count++;
     }
+    if (state != WANTED_ABLE && count > 0)
+        logger_write(&node->logger, LOGGER_WARN, "waiting clients are passed over",
+                     "peer=%" PRIu32 " clients=%" PRIu32 " why=\"%s\"", home->node, count,
+                     reasons[state]);
 }
+
+/* -- The turn, and the log --------------------------------------------------------------------- */
 
 static void put_back(struct node *node)
 {
@@ -667,6 +754,8 @@ void node_wanted_turn(struct node *node)
     bool has_room = node->applied_index >= node->raft.term_start_index;
     struct waiter *next;
 
+    for (int i = 0; i < node->raft.peer_count && node->raft.role == RAFT_LEADER; i++)
+        watch_pace(node, &node->raft.peers[i], &wanted->paces[i]);
     for (int i = 0; i < WANTED_HOMES_MAX && wanted->homes[i].identity != 0; i++)
         watch_home(node, &wanted->homes[i]);
     if (has_room)
@@ -677,6 +766,33 @@ void node_wanted_turn(struct node *node)
         has_room = look_for(node, next);
     tell_ended(node);
     tell_last_entries(node);
+}
+
+/* With a lease, or without other voters, a round is confirmed as it is opened: after the waits' turn. */
+uint64_t node_wanted_deadline_ns(const struct node *node)
+{
+    const struct node_wanted *wanted = &node->wanted;
+
+    return !list_is_empty(&wanted->ended) && wanted->ticket_seen != node->waiting.ticket_confirmed
+               ? NODE_AT_ONCE
+               : 0;
+}
+
+void node_wanted_dropped(struct node *node)
+{
+    struct node_wanted *wanted = &node->wanted;
+
+    for (int i = 0; i < WANTED_HOMES_MAX; i++) {
+        for (uint32_t place = 0; place < wanted->homes[i].capacity; place++) {
+            struct waiter *waiter = wanted->homes[i].waiters[place];
+            if (waiter == NULL || !waiter->is_taken || waiter->batch != node->waiting.batch_last)
+                continue;
+            waiter->is_taken = false;
+            list_append(waiter->want_count > 0 ? &wanted->fresh : &wanted->returning,
+                        &waiter->in_list);
+        }
+    }
+    node_all_keys_changed(node); /* those that were to be looked at after these calls */
 }
 
 void node_wanted_applied(struct node *node, struct waiter *waiter, bool has_taken)
@@ -693,9 +809,20 @@ void node_wanted_applied(struct node *node, struct waiter *waiter, bool has_take
     if (!waiter->is_taken)
         return; /* an earlier leader has logged it, and the wait's node was faster to apply it */
     waiter->is_taken = false;
-    waiter->is_free = true;
-    line_up(waiter);
+    let_wait(node, waiter);
     look_again(node, waiter);
-    if (waiter->is_over)
-        list_append(&wanted->ended, &waiter->in_list);
+}
+
+void node_wanted_forgotten(struct node *node, const struct kv_command *command)
+{
+    struct kv_argument name;
+    size_t offset = 0;
+
+    if (command->type != KV_CALL || node->raft.role != RAFT_LEADER || !node_awaits_keys(node))
+        return;
+    const struct kv_call call = kv_command_call(command);
+    const uint32_t step = call.opcode == KV_CALL_XREADGROUP ? GROUP_ARGUMENTS : 1;
+    for (uint32_t i = 0; i < step * wants_of(&call) && kv_call_next(&call, &offset, &name); i++)
+        if (i % step == 0)
+            node_key_changed(node, call.database, &name);
 }

@@ -9,8 +9,14 @@
  * have elements. It also looks when a wait begins, and when a call that it has logged has found
  * nothing. Until that is applied, the wait gets no other one.
  *
- * The waits of a node that does not reply keep their turns, but get nothing meanwhile: if it is dead,
- * their elements would be lost.
+ * An element reaches its client only if the client's node applies the call. So a node is passed over
+ * while it does not reply, has a full disk, needs a snapshot, or lacks an entry that committed an
+ * election timeout ago. Its waits keep their turns, but get nothing meanwhile. Some go back to the
+ * node, which tells them again when it has caught up: those that begin or end beside elements, which
+ * may neither take them nor say that there are none; and all, if the node needs a snapshot, after
+ * which it could not know that they have taken nothing.
+ *
+ * To say that a wait has found nothing is a read: the leader does so only after a read round.
  *
  * A wait whose call finds the store or the disks full is refused, and the next one has its turn.
  *
@@ -22,6 +28,8 @@
 #include <stdint.h>
 
 #include "kv/call.h"
+#include "kv/command.h"
+#include "raft/raft.h"
 #include "server/base/buffer.h"
 #include "server/client/list.h"
 #include "server/node/requests/awaited.h"
@@ -33,6 +41,16 @@ struct waiter;
 /* Each connected node, and this one. */
 #define WANTED_HOMES_MAX (PEERS_LINKS_MAX + 1)
 
+/* Whether a node can deliver elements; if not, why it is passed over. */
+enum wanted_state { WANTED_ABLE, WANTED_SILENT, WANTED_FULL, WANTED_LATE, WANTED_NEEDS_SNAPSHOT };
+
+/* How soon a follower gets what has committed. One entry at a time is watched. */
+struct wanted_pace {
+    uint32_t node;
+    uint64_t index, committed_ns;
+    bool is_late; /* with this entry, or with the one before */
+};
+
 /* A process with clients that wait. */
 struct wanted_home {
     uint32_t node;
@@ -41,17 +59,19 @@ struct wanted_home {
     uint32_t capacity;
     struct buffer call; /* the first parts of the next wait's, */
     uint64_t call_of;   /* which has this number */
-    bool is_silent;     /* its waits are passed over */
-    bool is_asked;      /* it is to be told our last entry, */
-    uint64_t batch;     /* once this batch is in the log */
+    enum wanted_state state;
+    bool is_asked;  /* it is to be told our last entry, */
+    uint64_t batch; /* once this batch is in the log */
 };
 
 struct node_wanted {
     struct wanted_home homes[WANTED_HOMES_MAX];
-    struct list_link changed;   /* keys that may have elements */
-    struct list_link fresh;     /* waits whose keys were not looked at yet */
+    struct wanted_pace paces[RAFT_PEERS_MAX]; /* in the order of Raft's peers */
+    struct list_link changed;                 /* keys that may have elements */
+    struct list_link fresh;                   /* waits whose keys were not looked at yet */
     struct list_link returning; /* waits that put something back, in the order for the log */
     struct list_link ended;     /* their nodes are to be told */
+    uint64_t ticket_seen;       /* the newest confirmed read round that these were compared with */
     uint64_t last_rank;
     bool has_served; /* another node's client: that node must learn that the entry has committed */
 };
@@ -67,9 +87,15 @@ void node_wanted_take(struct node *node, uint32_t from, const struct peer_wait *
 void node_serve_behind(struct node *node, const struct kv_call *call);
 /* Call it once a turn, before the batch is proposed. */
 void node_wanted_turn(struct node *node);
+uint64_t node_wanted_deadline_ns(const struct node *node); /* 0: none */
+/* Call it before the turn's batch is dropped. */
+void node_wanted_dropped(struct node *node);
 /* For awaited.c. */
 void node_wanted_changed(struct node *node, struct awaited_key *key);
 /* The wait for which this leader has logged the command; NULL: none. */
 struct waiter *node_wanted_find(const struct node *node, const struct kv_command *command);
 /* Call it when that command is applied. `has_taken`: the wait is over. */
 void node_wanted_applied(struct node *node, struct waiter *waiter, bool has_taken);
+/* Call it when a command is applied for which node_wanted_find() has no wait. The leader may have
+ * forgotten one, and others may wait for their turn behind it. */
+void node_wanted_forgotten(struct node *node, const struct kv_command *command);
