@@ -25,6 +25,7 @@ struct watcher {
     struct talker talker;
     const char *stream;
     struct kv_change_id after;
+    struct kv_change_id last;  /* that had committed when it asked */
     bool is_asking, has_begun; /* the connection speaks RESP */
     uint32_t sent;             /* how many requests there were */
     uint32_t tries;
@@ -68,6 +69,11 @@ static void hang_up(struct watcher *watcher)
 
 /* -- Answers ------------------------------------------------------------------------------------- */
 
+static bool is_before(struct kv_change_id a, struct kv_change_id b)
+{
+    return a.entry < b.entry || (a.entry == b.entry && a.place < b.place);
+}
+
 /* "-GONE the changes up to ID … go on from ID" */
 static void take_gone(struct watcher *watcher, const char *text)
 {
@@ -78,8 +84,7 @@ static void take_gone(struct watcher *watcher, const char *text)
     if (sscanf(text, "-GONE the changes up to %" SCNu64 "-%" SCNu64, &missing.entry,
                &missing.place) != 2 ||
         from == NULL || sscanf(from, " from %" SCNu64 "-%" SCNu64, &last.entry, &last.place) != 2 ||
-        missing.entry < watcher->after.entry ||
-        (missing.entry == watcher->after.entry && missing.place <= watcher->after.place))
+        !is_before(watcher->after, missing))
         trace_fail(options->trace, "S32",
                    "watcher %d at n%d: has seen all up to %" PRIu64 "-%" PRIu64
                    ", and is told that some are gone",
@@ -108,6 +113,11 @@ static void on_value(void *owner, const char *bytes, size_t size)
     }
     if (watcher->has_begun && strncmp(bytes, "*-1", 3) != 0)
         oracle_stream_told(options->oracle, watcher->stream, &watcher->after, bytes, size);
+    else if (watcher->has_begun && is_before(watcher->after, watcher->last))
+        trace_fail(options->trace, "S37",
+                   "watcher %d at n%d is told that nothing follows %" PRIu64 "-%" PRIu64 " in %s",
+                   watcher->number, watcher->talker.node, watcher->after.entry,
+                   watcher->after.place, watcher->stream);
     trace_line(options->trace, -1, "watcher %d at n%d: knows all up to %" PRIu64 "-%" PRIu64,
                watcher->number, watcher->talker.node, watcher->after.entry, watcher->after.place);
     watcher->has_begun = true;
@@ -122,6 +132,7 @@ static void ask(struct watcher *watcher, const char *text)
     const struct resp_sessions_options *options = &watcher->all->options;
 
     watcher->is_asking = true;
+    watcher->last = oracle_stream_last(options->oracle, watcher->stream);
     watcher->sent_ns = timeline_now_ns(options->timeline);
     watcher->sent++;
     if (!watcher->all->is_stopped || !watcher->has_begun)

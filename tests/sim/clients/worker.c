@@ -11,6 +11,8 @@
 #define PURPOSE 0x776f726bu    /* of the random streams, one for each client */
 #define ELSEWHERE_PER_MILLE 50 /* of the requests: the next one at another node */
 #define LEAVES_PER_MILLE 100   /* of the waits */
+#define STAYS_PER_MILLE 500    /* of those: much later */
+#define CHASE_NS_MAX UINT64_C(10000000)
 #define HURRY_NS_MAX UINT64_C(2000000)
 #define BACKOFF_NS_MAX UINT64_C(50000000)
 #define WAIT_MS_MAX 300
@@ -28,6 +30,9 @@ enum taking { TAKES_NONE, TAKES, READS /* they are pending */, SEES };
 
 enum event { EVENT_WAKE, EVENT_TIMEOUT, EVENT_LEAVE, EVENT_EXEC, EVENT_HURRY, EVENT_BITS = 3 };
 
+/* The next step: see chase(). */
+enum chase { CHASE_NONE, CHASE_TO_LEADER, CHASE_PUSH, CHASE_TO_FORMER, CHASE_TAKE };
+
 struct worker {
     struct workers *all;
     int number;
@@ -35,6 +40,9 @@ struct worker {
     struct talker talker;
     int answers_left;       /* until what was asked is over; 0: nothing was */
     uint64_t pushed, count; /* the first element that it brings, and how many */
+    uint32_t pushed_to;     /* of enum lack */
+    uint32_t lacks;         /* what an answer without elements says, */
+    uint64_t lacks_since;   /* of a moment from this one on */
     enum taking takes;      /* whether the answer may have elements, */
     bool waits;             /* and comes when there are some */
     uint64_t read;          /* of READS: its number */
@@ -55,9 +63,11 @@ struct workers {
     struct resp_sessions_options options;
     struct worker *members;
     int count;
-    uint64_t pushed;  /* the number of the last element */
-    uint64_t taken;   /* elements that clients have got */
-    uint64_t changes; /* of users */
+    uint64_t pushed;    /* the number of the last element */
+    uint64_t taken;     /* elements that clients have got */
+    uint64_t changes;   /* of users */
+    int leader, former; /* as chase() has last seen them; -1: none */
+    enum chase chase;
     bool is_stopped;
 };
 
@@ -73,9 +83,16 @@ static void schedule(struct worker *worker, enum event event, uint64_t after_ns)
                 (uint64_t)worker->sent << EVENT_BITS | (uint64_t)event);
 }
 
+static bool chases(const struct worker *worker)
+{
+    return worker->number == worker->all->options.workload->workers;
+}
+
 static void wake_later(struct worker *worker, bool has_failed)
 {
-    uint64_t most = has_failed ? BACKOFF_NS_MAX : worker->all->options.workload->think_ns_max;
+    uint64_t most = chases(worker) ? CHASE_NS_MAX
+                    : has_failed   ? BACKOFF_NS_MAX
+                                   : worker->all->options.workload->think_ns_max;
 
     schedule(worker, EVENT_WAKE, random_between(&worker->random, 1000, most));
 }
@@ -189,6 +206,29 @@ static bool is_denied(const char *error)
            strncmp(error, "-WRONGPASS", 10) == 0;
 }
 
+static bool is_none(const char *answer)
+{
+    return strncmp(answer + 1, "-1\r", 3) == 0 || strncmp(answer, "*0\r", 3) == 0;
+}
+
+/* S37. NOGROUP does not say which of two groups is missing. */
+static void check_lacks(const struct worker *worker, const char *answer)
+{
+    const struct resp_sessions_options *options = &worker->all->options;
+    const uint64_t since = worker->lacks_since;
+    bool is_true = !is_none(answer) || oracle_has_lacked(options->oracle, since, worker->lacks);
+
+    if (strncmp(answer, "-NOGROUP", 8) == 0)
+        is_true = ((worker->lacks & LACK_LOG0) != 0 &&
+                   oracle_has_lacked(options->oracle, since, LACK_GROUP0)) ||
+                  ((worker->lacks & LACK_LOG1) != 0 &&
+                   oracle_has_lacked(options->oracle, since, LACK_GROUP1));
+    if (!is_true)
+        trace_fail(options->trace, "S37",
+                   "worker %d at n%d is told that there is none, and there was all the time",
+                   worker->number, worker->talker.node);
+}
+
 static void on_value(void *owner, const char *bytes, size_t size)
 {
     struct worker *worker = owner;
@@ -216,10 +256,13 @@ static void on_value(void *owner, const char *bytes, size_t size)
     const bool has_no_database =
         is_error && !worker->takes && worker->count == 0 && strncmp(bytes, "-BUSYGROUP", 10) != 0;
     const bool must_leave = worker->has_left || worker->answers_left > 1;
+    check_lacks(worker, bytes);
+    if (worker->takes == READS && worker->waits && is_unknown)
+        oracle_group_given_up(oracle, worker->read);
     if (worker->takes && !is_error)
         take_elements(worker, bytes, size);
     /* That nothing has come in time, a node says to anybody who has waited. */
-    if (worker->login != 0 && !is_error && !(worker->waits && strncmp(bytes + 1, "-1", 2) == 0))
+    if (worker->login != 0 && !is_error && !(worker->waits && is_none(bytes)))
         oracle_right_used(oracle, &worker->right, 0, oracle_users_now(oracle));
     end_asked(worker, is_unknown ? EXEC_UNKNOWN : is_error ? EXEC_REFUSED : EXEC_DONE);
     if (has_no_database || must_leave)
@@ -233,6 +276,8 @@ static void ask(struct worker *worker, int answers, const char *text, uint32_t n
     const struct resp_sessions_options *options = &worker->all->options;
 
     worker->logs_in = false;
+    worker->lacks = 0;
+    worker->lacks_since = oracle_lacks_now(options->oracle);
     worker->right.needs = worker->login | needs;
     oracle_right_asked(options->oracle, worker->talker.node, &worker->right);
     worker->answers_left = answers;
@@ -246,6 +291,22 @@ static void ask(struct worker *worker, int answers, const char *text, uint32_t n
 }
 
 /* The first command shows that the connection speaks RESP; then a line of words is enough. */
+static void connect_to(struct worker *worker, int node, bool is_user)
+{
+    const struct resp_sessions_options *options = &worker->all->options;
+    const int drawn = (int)random_below(&worker->random, USERS_COUNT);
+    const int user = worker->tries ? worker->changed : drawn;
+    char login[USERS_TEXT_MAX] = "", text[TALKER_OUT_SIZE];
+
+    talker_connect(&worker->talker, node);
+    worker->login =
+        is_user ? users_log_in(user, oracle_user_password(options->oracle, user), login) : 0;
+    worker->right.user = user;
+    snprintf(text, sizeof text, "*2\r\n$6\r\nSELECT\r\n$1\r\n9\r\n%s", login);
+    ask(worker, 1 + is_user, text, 0);
+    worker->logs_in = is_user;
+}
+
 static void connect_to_any(struct worker *worker)
 {
     const struct resp_sessions_options *options = &worker->all->options;
@@ -253,17 +314,8 @@ static void connect_to_any(struct worker *worker)
     const bool may_be_user = options->workload->has_users && worker->number > 0;
     const bool is_user =
         worker->tries || (may_be_user && random_chance(&worker->random, USER_PER_MILLE));
-    const int drawn = (int)random_below(&worker->random, USERS_COUNT);
-    const int user = worker->tries ? worker->changed : drawn;
-    char login[USERS_TEXT_MAX] = "", text[TALKER_OUT_SIZE];
 
-    talker_connect(&worker->talker, sessions_find_node(options->sessions, node));
-    worker->login =
-        is_user ? users_log_in(user, oracle_user_password(options->oracle, user), login) : 0;
-    worker->right.user = user;
-    snprintf(text, sizeof text, "*2\r\n$6\r\nSELECT\r\n$1\r\n9\r\n%s", login);
-    ask(worker, 1 + is_user, text, 0);
-    worker->logs_in = is_user;
+    connect_to(worker, sessions_find_node(options->sessions, node), is_user);
 }
 
 static void change_user(struct worker *worker)
@@ -282,8 +334,8 @@ static void change_user(struct worker *worker)
 /* Some commands stand between MULTI and EXEC, where nobody waits. EXEC may come later. */
 static void ask_for(struct worker *worker, const char *command, uint32_t needs)
 {
-    const bool is_in_exec =
-        !worker->waits && worker->takes != READS && random_chance(&worker->random, EXEC_PER_MILLE);
+    const bool is_in_exec = !worker->waits && worker->takes != READS && !chases(worker) &&
+                            random_chance(&worker->random, EXEC_PER_MILLE);
     const bool is_late = random_chance(&worker->random, LATE_PER_MILLE);
     char text[TALKER_OUT_SIZE];
 
@@ -294,23 +346,28 @@ static void ask_for(struct worker *worker, const char *command, uint32_t needs)
     worker->is_in_multi = is_in_exec && is_late;
 }
 
+static const char *const pushes[] = {
+    "RPUSH jobs%d e%" PRIu64 "\r\n",
+    "LPUSH jobs%d e%" PRIu64 "\r\n",
+    "ZADD ranks%d 1.5 e%" PRIu64 "\r\n",
+    "RPUSH stash%d e%" PRIu64 "\r\n", /* from where it is moved */
+    "EVAL \"return redis.call('lpush', 'jobs' .. ARGV[1], ARGV[2])\" 0 %d e%" PRIu64 "\r\n",
+    "XADD log%d * job e%" PRIu64 "\r\n",
+};
+/* What each brings to its first key; to the second, the next bit. */
+static const enum lack pushed_to[] = { LACK_JOBS0,  LACK_JOBS0, LACK_RANKS0,
+                                       LACK_STASH0, LACK_JOBS0, LACK_LOG0 };
+
 static void push(struct worker *worker)
 {
-    static const char *const ways[] = {
-        "RPUSH jobs%d e%" PRIu64 "\r\n",
-        "LPUSH jobs%d e%" PRIu64 "\r\n",
-        "ZADD ranks%d 1.5 e%" PRIu64 "\r\n",
-        "RPUSH stash%d e%" PRIu64 "\r\n", /* from where it is moved */
-        "EVAL \"return redis.call('lpush', 'jobs' .. ARGV[1], ARGV[2])\" 0 %d e%" PRIu64 "\r\n",
-        "XADD log%d * job e%" PRIu64 "\r\n",
-    };
-    uint64_t way = random_below(&worker->random, sizeof ways / sizeof ways[0]);
+    uint64_t way = random_below(&worker->random, sizeof pushes / sizeof pushes[0]);
     int key = (int)random_below(&worker->random, 2);
     char text[TALKER_OUT_SIZE];
 
     worker->pushed = worker->all->pushed + 1;
+    worker->pushed_to = (uint32_t)pushed_to[way] << key;
     worker->count = 1;
-    int size = snprintf(text, sizeof text, ways[way], key, worker->pushed);
+    int size = snprintf(text, sizeof text, pushes[way], key, worker->pushed);
     if (way < 2 && random_chance(&worker->random, 300)) {
         worker->count = 2;
         snprintf(text + size - 2, sizeof text - (size_t)size, " e%" PRIu64 "\r\n",
@@ -320,52 +377,117 @@ static void push(struct worker *worker)
     ask_for(worker, text, USER_WRITES | USER_HAS_KEYS);
 }
 
-static void take(struct worker *worker)
+/* Of the waits, %s is the time-out. What is moved is not taken. XREADGROUP and the consumer stand before
+ * what READS. */
+static const struct way {
+    const char *format;
+    enum taking takes;
+    uint32_t lacks; /* what an answer without elements says */
+} ways[] = {
+    { "BLPOP jobs0 jobs1 %s\r\n", TAKES, LACK_JOBS0 | LACK_JOBS1 },
+    { "BRPOP jobs1 %s\r\n", TAKES, LACK_JOBS1 },
+    { "BLPOP jobs0 %s\r\n", TAKES, LACK_JOBS0 },
+    { "BZPOPMIN ranks0 ranks1 %s\r\n", TAKES, LACK_RANKS0 | LACK_RANKS1 },
+    { "BZPOPMAX ranks1 %s\r\n", TAKES, LACK_RANKS1 },
+    { "BLMPOP %s 2 jobs1 jobs0 LEFT COUNT 2\r\n", TAKES, LACK_JOBS0 | LACK_JOBS1 },
+    { "BLMOVE stash0 jobs0 LEFT RIGHT %s\r\n", TAKES_NONE, LACK_STASH0 },
+    { "BRPOPLPUSH stash1 jobs1 %s\r\n", TAKES_NONE, LACK_STASH1 },
+    { "LPOP jobs0\r\n", TAKES, LACK_JOBS0 },
+    { "ZPOPMIN ranks0\r\n", TAKES, LACK_RANKS0 },
+    { "COUNT 1 BLOCK %s STREAMS log0 log1 > >\r\n", READS, LACK_LOG0 | LACK_LOG1 },
+    { "BLOCK %s STREAMS log0 >\r\n", READS, LACK_LOG0 },
+    { "COUNT 2 STREAMS log1 >\r\n", READS, LACK_LOG1 },
+    { "XREAD BLOCK %s STREAMS log1 log0 $ $\r\n", SEES, 0 },
+    { "LRANGE jobs0 0 5\r\n", SEES, LACK_JOBS0 },
+    { "EVAL \"return redis.call('lrange', 'jobs0', 0, 5)\" 0\r\n", SEES, LACK_JOBS0 },
+    { "XGROUP CREATE log0 all 0 MKSTREAM\r\n", TAKES_NONE, 0 },
+    { "XGROUP CREATE log1 all 0 MKSTREAM\r\n", TAKES_NONE, 0 },
+};
+
+static const struct way *draw_way(struct worker *worker)
 {
-    /* Of the waits, %s is the time-out. What is moved is not taken. XREADGROUP and the consumer stand
-     * before what READS. */
-    static const struct {
-        const char *format;
-        enum taking takes;
-        bool is_in_ms;
-    } ways[] = {
-        { "BLPOP jobs0 jobs1 %s\r\n", TAKES, false },
-        { "BRPOP jobs1 %s\r\n", TAKES, false },
-        { "BLPOP jobs0 %s\r\n", TAKES, false },
-        { "BZPOPMIN ranks0 ranks1 %s\r\n", TAKES, false },
-        { "BZPOPMAX ranks1 %s\r\n", TAKES, false },
-        { "BLMPOP %s 2 jobs1 jobs0 LEFT COUNT 2\r\n", TAKES, false },
-        { "BLMOVE stash0 jobs0 LEFT RIGHT %s\r\n", TAKES_NONE, false },
-        { "BRPOPLPUSH stash1 jobs1 %s\r\n", TAKES_NONE, false },
-        { "LPOP jobs0\r\n", TAKES, false },
-        { "ZPOPMIN ranks0\r\n", TAKES, false },
-        { "COUNT 1 BLOCK %s STREAMS log0 log1 > >\r\n", READS, true },
-        { "BLOCK %s STREAMS log0 >\r\n", READS, true },
-        { "COUNT 2 STREAMS log1 >\r\n", READS, true },
-        { "XREAD BLOCK %s STREAMS log1 log0 $ $\r\n", SEES, true },
-        { "LRANGE jobs0 0 5\r\n", SEES, false },
-        { "EVAL \"return redis.call('lrange', 'jobs0', 0, 5)\" 0\r\n", SEES, false },
-        { "XGROUP CREATE log0 all 0 MKSTREAM\r\n", TAKES_NONE, true },
-        { "XGROUP CREATE log1 all 0 MKSTREAM\r\n", TAKES_NONE, true },
-    };
-    uint64_t way = random_below(&worker->random, sizeof ways / sizeof ways[0]);
-    uint64_t ms = random_below(&worker->random, WAIT_MS_MAX);
-    const bool leaves = random_chance(&worker->random, LEAVES_PER_MILLE);
+    return &ways[random_below(&worker->random, sizeof ways / sizeof ways[0])];
+}
+
+static bool waits(const struct way *way)
+{
+    return strstr(way->format, "%s") != NULL;
+}
+
+/* `ms`: how long it waits, below 1000; 0: for ever. */
+static void take_by(struct worker *worker, const struct way *way, int ms)
+{
+    struct oracle *oracle = worker->all->options.oracle;
     char text[TALKER_OUT_SIZE], time[24];
     int size = 0;
 
-    worker->takes = ways[way].takes;
-    worker->waits = strstr(ways[way].format, "%s") != NULL;
+    worker->takes = way->takes;
+    worker->waits = waits(way);
     if (worker->takes == READS) {
-        worker->read = oracle_group_asked(worker->all->options.oracle);
+        worker->read = oracle_group_asked(oracle, worker->talker.node);
         size = snprintf(text, sizeof text, "XREADGROUP GROUP all r%" PRIu64 " ", worker->read);
     }
-    snprintf(time, sizeof time, ways[way].is_in_ms ? "%d" : "0.%03d", (int)ms + 1);
-    snprintf(text + size, sizeof text - (size_t)size, ways[way].format, leaves ? "0" : time);
+    snprintf(time, sizeof time, strstr(way->format, "BLOCK") != NULL ? "%d" : "0.%03d", ms);
+    snprintf(text + size, sizeof text - (size_t)size, way->format, time);
     ask_for(worker, text, USER_HAS_KEYS | (worker->takes == SEES ? USER_READS : USER_WRITES));
+    worker->lacks = way->lacks;
+}
+
+/* Who waits for ever leaves after a while. Some stay through whole faults. */
+static void take(struct worker *worker)
+{
+    const struct way *way = draw_way(worker);
+    const bool leaves = random_chance(&worker->random, LEAVES_PER_MILLE);
+    const bool stays = leaves && random_chance(&worker->random, STAYS_PER_MILLE);
+    const uint64_t ms = random_below(
+        &worker->random, stays ? worker->all->options.workload->timeout_ns / MS_NS : WAIT_MS_MAX);
+
+    take_by(worker, way, leaves ? 0 : (int)ms + 1);
     if (leaves)
         schedule(worker, EVENT_LEAVE, ms * MS_NS);
 }
+
+/* -- After an election --------------------------------------------------------------------------- */
+
+/* The last worker brings an element by each new leader, and at once asks the former one for it, which
+ * may think that it still leads. */
+static void chase(struct worker *worker)
+{
+    struct workers *all = worker->all;
+    uint64_t term;
+    const int leader = oracle_newest_leader(all->options.oracle, &term);
+    const struct way *way;
+
+    if (worker->talker.end == NULL && (all->chase == CHASE_PUSH || all->chase == CHASE_TAKE))
+        all->chase = CHASE_NONE;
+    if (leader != all->leader) {
+        all->former = all->leader;
+        all->leader = leader;
+        all->chase = all->former < 0 ? CHASE_NONE : CHASE_TO_LEADER;
+    }
+    switch (all->chase) {
+    case CHASE_NONE:
+        wake_later(worker, false);
+        return;
+    case CHASE_TO_LEADER:
+    case CHASE_TO_FORMER:
+        talker_hang_up(&worker->talker);
+        connect_to(worker, all->chase == CHASE_TO_LEADER ? all->leader : all->former, false);
+        break;
+    case CHASE_PUSH:
+        push(worker);
+        break;
+    case CHASE_TAKE:
+        do
+            way = draw_way(worker);
+        while (!waits(way) || (way->lacks & worker->pushed_to) == 0);
+        take_by(worker, way, 1);
+        break;
+    }
+    all->chase = (all->chase + 1) % (CHASE_TAKE + 1);
+}
+
+/* -- Events -------------------------------------------------------------------------------------- */
 
 /* The first one hardly does anything else. */
 static bool wants_change(struct worker *worker)
@@ -381,6 +503,10 @@ static void on_wake(struct worker *worker)
 
     if (worker->answers_left > 0 || worker->all->is_stopped)
         return;
+    if (chases(worker)) {
+        chase(worker);
+        return;
+    }
     if (worker->tries || (worker->number == 0 && worker->login != 0) ||
         random_chance(&worker->random, ELSEWHERE_PER_MILLE))
         talker_hang_up(&worker->talker);
@@ -442,9 +568,11 @@ struct workers *workers_new(const struct resp_sessions_options *options)
 
     if (workers == NULL)
         abort();
-    *workers = (struct workers){ .options = *options,
-                                 .count = options->workload->workers,
-                                 .is_stopped = true };
+    *workers =
+        (struct workers){ .options = *options,
+                          .count = options->workload->workers + (options->workload->workers > 0),
+                          .leader = -1,
+                          .is_stopped = true };
     workers->members = calloc((size_t)workers->count + 1, sizeof *workers->members);
     if (workers->members == NULL)
         abort();

@@ -96,6 +96,7 @@ void oracle_free(struct oracle *oracle)
     free(oracle->messages);
     free(oracle->elements);
     free(oracle->group_reads);
+    free(oracle->lacks);
     free(oracle->events);
     kv_free(oracle->reference);
     shadow_free(oracle->shadow);

@@ -1,6 +1,6 @@
 /* The oracle: sees everything that happens in a simulated cluster, keeps what has been true (the
  * ledger of committed entries and the state that follows from it), and ends the run by trace_fail()
- * at the first broken rule. The rules are S1-S20, S22, S24, S25, S27 to S34 of the list in tests/sim/README.md.
+ * at the first broken rule. The rules are S1-S20, S22, S24, S25, S27 to S37 of the list in tests/sim/README.md.
  *
  * It believes no node: what is durable it is told by the disk (not by Raft), what a client was told
  * by the client.
@@ -214,9 +214,28 @@ void oracle_taker_lost(struct oracle *oracle, bool has_heard_all);
 /* A client reads an entry of a stream. */
 uint64_t oracle_element_seen(struct oracle *oracle, uint64_t number);
 /* XREADGROUP by a consumer of the name "r<number>", with the number that the first returns (S31). */
-uint64_t oracle_group_asked(struct oracle *oracle);
+uint64_t oracle_group_asked(struct oracle *oracle, int node);
 uint64_t oracle_group_told(struct oracle *oracle, uint64_t read, uint64_t number);
 void oracle_group_ended(struct oracle *oracle, uint64_t read, enum exec_end end);
+/* Its node has answered that the outcome is unknown (S36). */
+void oracle_group_given_up(struct oracle *oracle, uint64_t read);
+/* What an answer may say is not there: an element of a list or sorted set, an entry that the group has not read, or
+ * the group. */
+enum lack {
+    LACK_JOBS0 = 1 << 0,
+    LACK_JOBS1 = 1 << 1,
+    LACK_STASH0 = 1 << 2,
+    LACK_STASH1 = 1 << 3,
+    LACK_RANKS0 = 1 << 4,
+    LACK_RANKS1 = 1 << 5,
+    LACK_LOG0 = 1 << 6,
+    LACK_LOG1 = 1 << 7,
+    LACK_GROUP0 = 1 << 8,
+    LACK_GROUP1 = 1 << 9,
+};
+/* Whether all of `lacks` were true together, at some moment since oracle_lacks_now() returned `since` (S37). */
+uint64_t oracle_lacks_now(const struct oracle *oracle);
+bool oracle_has_lacked(const struct oracle *oracle, uint64_t since, uint32_t lacks);
 
 /* Changes of users, with numbers from 1 on; `moment`: how many have committed (S15, S17). */
 void oracle_user_change_asked(struct oracle *oracle, const struct user_change *change);

@@ -4,6 +4,7 @@
  *          unless who was to get it never heard how its request ended
  *     S31  an entry of a stream is given to one consumer of the group as a new one, and told to that
  *          consumer's client. Each request has a consumer of its own here
+ *     S37  an answer that says "there is none" is a read: it was true at some moment since it was asked for
  *
  * An element that comes for a client that has gone is put back. That must not happen to those that wait: of what is
  * taken and put back, or gone, there is no more than requests whose end is not known. None is gone if clients have heard
@@ -36,6 +37,73 @@ static uint64_t number_of(const struct kv_argument *argument)
         return 0;
     memcpy(text, argument->bytes + 1, argument->size - 1);
     return strtoull(text, NULL, 10);
+}
+
+/* -- What is there ------------------------------------------------------------------------------- */
+
+/* In the order of enum lack. */
+static const char *const keys[] = { "jobs0", "jobs1", "stash0", "stash1", "ranks0", "ranks1" };
+static const char *const streams[] = { "log0", "log1" };
+#define LACKS_AT_FIRST (((LACK_GROUP1 << 1) - 1) & ~(LACK_LOG0 | LACK_LOG1))
+
+static void keep_number(void *context, const struct kv_answer *answer)
+{
+    int64_t *number = context;
+
+    if (*number < 0 && answer->type == KV_ANSWER_NUMBER)
+        *number = answer->number;
+}
+
+/* The first number of an answer; -1: it has none. */
+static int64_t ask(const struct oracle *oracle, enum kv_opcode opcode, const char *key,
+                   int64_t about)
+{
+    struct kv_call call = { .opcode = opcode, .numbers = { about }, .database = ELEMENTS_DATABASE };
+    int64_t number = -1;
+    const struct kv_listener listener = { .tell = keep_number, .context = &number };
+
+    kv_call_add(&call, (const uint8_t *)key, (uint32_t)strlen(key));
+    if (opcode == KV_CALL_XINFO || opcode == KV_CALL_XPENDING)
+        kv_call_add(&call, (const uint8_t *)"all", 3);
+    kv_ask(oracle->reference, &call, 0, &listener);
+    return number;
+}
+
+static uint32_t lacks_at(const struct oracle *oracle, uint64_t moment)
+{
+    return moment == 0 ? LACKS_AT_FIRST : oracle->lacks[moment - 1];
+}
+
+static void note_lacks(struct oracle *oracle)
+{
+    uint32_t lacks = 0;
+
+    for (size_t i = 0; i < sizeof keys / sizeof keys[0]; i++)
+        if (ask(oracle, *keys[i] == 'r' ? KV_CALL_ZCARD : KV_CALL_LLEN, keys[i], 0) == 0)
+            lacks |= (uint32_t)LACK_JOBS0 << i;
+    for (size_t i = 0; i < sizeof streams / sizeof streams[0]; i++) {
+        const int64_t unread = ask(oracle, KV_CALL_XINFO, streams[i], KV_INFO_UNREAD);
+        if (unread <= 0)
+            lacks |= (uint32_t)(unread == 0 ? LACK_LOG0 : LACK_GROUP0) << i;
+    }
+    if (lacks == lacks_at(oracle, oracle->lack_count))
+        return;
+    oracle->lacks = oracle_grow(oracle->lacks, oracle->lack_count, &oracle->lack_capacity,
+                                sizeof *oracle->lacks);
+    oracle->lacks[oracle->lack_count++] = (uint16_t)lacks;
+}
+
+uint64_t oracle_lacks_now(const struct oracle *oracle)
+{
+    return oracle->lack_count;
+}
+
+bool oracle_has_lacked(const struct oracle *oracle, uint64_t since, uint32_t lacks)
+{
+    for (uint64_t moment = since; moment <= oracle->lack_count; moment++)
+        if ((lacks_at(oracle, moment) & lacks) == lacks)
+            return true;
+    return false;
 }
 
 /* -- The ledger ---------------------------------------------------------------------------------- */
@@ -112,8 +180,7 @@ static void note_taken(void *context, const struct kv_answer *answer)
 }
 
 /* The consumer's name is "r<number>". */
-static struct group_read *find_read(const struct oracle *oracle, const struct entry *entry,
-                                    const struct kv_call *call)
+struct group_read *elements_find_read(const struct oracle *oracle, const struct kv_call *call)
 {
     struct kv_argument consumer = { 0 };
     char text[24] = { 0 };
@@ -124,18 +191,20 @@ static struct group_read *find_read(const struct oracle *oracle, const struct en
     if (consumer.size < sizeof text)
         memcpy(text, consumer.bytes, consumer.size);
     const uint64_t number = strtoull(text + 1, NULL, 10);
-    if (number == 0 || number > oracle->group_read_count)
-        ledger_fail_entry(oracle, entry, "S17", "reads for a group, and no client asked for it");
-    if (oracle->group_reads[number - 1].was_refused)
-        ledger_fail_entry(oracle, entry, "S17", "reads for a group, and was refused");
-    return &oracle->group_reads[number - 1];
+    return number == 0 || number > oracle->group_read_count ? NULL
+                                                            : &oracle->group_reads[number - 1];
 }
 
-/* The numbers of waits begin here (server/node/requests/waits.h); those of forwarded requests are lower, and belong to
- * a term: in another one they may come again. */
-static bool is_of_wait(const struct kv_command *command)
+static struct group_read *get_read(const struct oracle *oracle, const struct entry *entry,
+                                   const struct kv_call *call)
 {
-    return command->has_identity && (command->sequence & INT64_MAX) >= 1u << 24;
+    struct group_read *read = elements_find_read(oracle, call);
+
+    if (read == NULL)
+        ledger_fail_entry(oracle, entry, "S17", "reads for a group, and no client asked for it");
+    if (read->was_refused)
+        ledger_fail_entry(oracle, entry, "S17", "reads for a group, and was refused");
+    return read;
 }
 
 /* Of waits, the log has only the calls that serve them, and each is served once. */
@@ -159,8 +228,9 @@ bool elements_apply(struct oracle *oracle, const struct entry *entry,
     if (!visit(oracle, entry, call))
         return false;
     if (call->opcode == KV_CALL_XREADGROUP)
-        taking.read = find_read(oracle, entry, call);
+        taking.read = get_read(oracle, entry, call);
     calls_apply_to_reference(oracle, call, &listener);
+    note_lacks(oracle);
     if (is_of_wait(command) && taking.has_taken)
         check_once(oracle, entry, command);
     return true;
@@ -207,13 +277,13 @@ uint64_t oracle_element_seen(struct oracle *oracle, uint64_t number)
     return element->brought;
 }
 
-uint64_t oracle_group_asked(struct oracle *oracle)
+uint64_t oracle_group_asked(struct oracle *oracle, int node)
 {
     struct memory *before = memory_enter(NULL);
 
     oracle->group_reads = oracle_grow(oracle->group_reads, oracle->group_read_count,
                                       &oracle->group_read_capacity, sizeof *oracle->group_reads);
-    oracle->group_reads[oracle->group_read_count++] = (struct group_read){ 0 };
+    oracle->group_reads[oracle->group_read_count++] = (struct group_read){ .node = node };
     memory_enter(before);
     return oracle->group_read_count;
 }
@@ -265,29 +335,6 @@ static void see(void *context, const struct kv_answer *answer)
     element->is_there = true;
 }
 
-static void keep_number(void *context, const struct kv_answer *answer)
-{
-    int64_t *number = context;
-
-    if (*number < 0 && answer->type == KV_ANSWER_NUMBER)
-        *number = answer->number;
-}
-
-/* The first number of an answer; 0: it has none. */
-static int64_t ask(const struct oracle *oracle, enum kv_opcode opcode, const char *key,
-                   int64_t about)
-{
-    struct kv_call call = { .opcode = opcode, .numbers = { about }, .database = ELEMENTS_DATABASE };
-    int64_t number = -1;
-    const struct kv_listener listener = { .tell = keep_number, .context = &number };
-
-    kv_call_add(&call, (const uint8_t *)key, (uint32_t)strlen(key));
-    if (opcode != KV_CALL_XLEN)
-        kv_call_add(&call, (const uint8_t *)"all", 3);
-    kv_ask(oracle->reference, &call, 0, &listener);
-    return number < 0 ? 0 : number;
-}
-
 /* The entries of a stream, of which the group has read the first `read`. */
 struct reading {
     struct oracle *oracle;
@@ -335,7 +382,6 @@ static void see_stream(struct oracle *oracle, const char *key)
 
 void elements_check_end(struct oracle *oracle)
 {
-    static const char *const keys[] = { "jobs0", "jobs1", "stash0", "stash1", "ranks0", "ranks1" };
     const struct kv_listener listener = { .tell = see, .context = oracle };
     uint64_t lost = 0;
 
@@ -350,8 +396,8 @@ void elements_check_end(struct oracle *oracle)
         kv_call_add(&call, (const uint8_t *)keys[i], (uint32_t)strlen(keys[i]));
         kv_ask(oracle->reference, &call, 0, &listener);
     }
-    see_stream(oracle, "log0");
-    see_stream(oracle, "log1");
+    for (size_t i = 0; i < sizeof streams / sizeof streams[0]; i++)
+        see_stream(oracle, streams[i]);
     for (size_t i = 1; i < oracle->element_count; i++)
         lost += oracle->elements[i].has_come && !oracle->elements[i].was_taken &&
                 !oracle->elements[i].is_there;

@@ -131,8 +131,10 @@ void oracle_appended(struct oracle *oracle, int slot, const struct entry *entry)
         check_copy(oracle, slot, known, previous, entry);
     mirror_put(&node->log, known);
     memory_enter(before);
-    if (is_own)
+    if (is_own) {
         clock_on_entry(oracle, slot, entry);
+        waits_on_entry(oracle, slot, entry);
+    }
 
     struct drops *drops = &node->drops;
     if (drops->count > 0 && drops->items[drops->count - 1].by == NULL)
@@ -490,6 +492,7 @@ void oracle_step_end(struct oracle *oracle, int slot, const struct raft *raft,
     lease_on_step(oracle, slot, raft, event, effects);
     clock_on_step(oracle, slot, raft, event);
     unknown_on_step(oracle, slot, raft, event);
+    waits_on_step(oracle, slot, raft, effects);
     check_rounds(oracle, slot, raft, effects);
     bool is_change = event->type == RAFT_CHANGE || event->type == RAFT_LEAVE;
     if (is_change && effects->refusal == RAFT_ACCEPTED)

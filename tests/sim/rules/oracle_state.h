@@ -11,6 +11,7 @@
  *     oracle_exec.c     what they were told of transactions: S15-S17
  *     oracle_scan.c     and of scans: S16
  *     oracle_users.c    what they may do: S33
+ *     oracle_waits.c    which waits may be served: S36
  *     oracle_unknown.c  when they were told nothing: S29
  *     oracle_history.c  the clients' history as text, and for tests/histcheck */
 #pragma once
@@ -91,6 +92,15 @@ struct copied {
     uint32_t vote;
 };
 
+/* What a leader knows of another node (oracle_waits.c). */
+struct follower {
+    uint64_t match;
+    uint64_t stuck_ms;    /* for so long that has stayed as it is, below the commit index */
+    const char *unable;   /* why it can deliver no element; NULL: it can */
+    uint64_t batches;     /* entries of commands that the leader has made since it cannot */
+    uint64_t batch_match; /* `match` when the leader last made one */
+};
+
 struct watched { /* a node */
     bool runs, is_starting, is_damaged;
     bool has_rotted;         /* since it was last up */
@@ -124,6 +134,9 @@ struct watched { /* a node */
     uint64_t clock_ms,
         clock_at_ms;     /* its log clock showed that at least, when its own time was this */
     uint64_t clock_term; /* whose leader it has last heard */
+
+    struct follower followers[RAFT_VOTERS_MAX]; /* by slots, while it leads */
+    uint64_t home; /* its process in the calls of waits; 0: not known */
 
     /* as last seen in this life */
     uint64_t term, commit_index, applied_index;
@@ -214,6 +227,8 @@ struct followed {
 /* XREADGROUP: how many entries the log gives to its consumer, and how many its client was told. */
 struct group_read {
     uint64_t given, told;
+    int node;                 /* that was asked */
+    uint64_t given_up_before; /* that node has ended it before this entry was made; 0: it has not */
     bool was_refused;
 };
 
@@ -283,6 +298,8 @@ struct oracle {
     size_t element_count, element_capacity;
     struct group_read *group_reads; /* by number, from 1 on */
     size_t group_read_count, group_read_capacity;
+    uint16_t *lacks; /* of enum lack, after each call about elements that has changed them */
+    size_t lack_count, lack_capacity;
     uint64_t elements_returned;        /* came again */
     uint64_t takers_lost;              /* requests for elements whose end is not known */
     uint64_t takers_heard;             /* of these: all that was sent to the client has come */
@@ -427,6 +444,22 @@ void collections_release(struct oracle *oracle);
 bool elements_apply(struct oracle *oracle, const struct entry *entry,
                     const struct kv_command *command, const struct kv_call *call);
 void elements_check_end(struct oracle *oracle);
+/* The request of an XREADGROUP; NULL: no client has asked for it. */
+struct group_read *elements_find_read(const struct oracle *oracle, const struct kv_call *call);
+
+/* The numbers of waits begin here (server/node/requests/waits.h); those of forwarded requests are lower, and belong to
+ * a term: in another one they may come again. */
+static inline bool is_of_wait(const struct kv_command *command)
+{
+    return command->has_identity && (command->sequence & INT64_MAX) >= 1u << 24;
+}
+
+/* -- oracle_waits.c ------------------------------------------------------------------------------ */
+
+void waits_on_step(struct oracle *oracle, int node, const struct raft *raft,
+                   const struct raft_effects *effects);
+/* The node has made it. */
+void waits_on_entry(struct oracle *oracle, int node, const struct entry *entry);
 
 /* -- oracle_unknown.c ---------------------------------------------------------------------------- */
 

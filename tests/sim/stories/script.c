@@ -181,6 +181,8 @@ static script_command *find_command(const char *word)
         { "exec", script_exec },
         { "hear", script_hear },
         { "scan", script_scan },
+        { "send", script_send },
+        { "reply", script_reply },
     };
 
     for (size_t i = 0; i < sizeof commands / sizeof commands[0]; i++)
@@ -321,6 +323,7 @@ static bool run_once(struct script_run *run)
     if (!holds && run->world != NULL) {
         script_clients_end(run);
         script_talkers_end(run);
+        script_senders_end(run);
         world_free(run->world);
         run->world = NULL;
     }

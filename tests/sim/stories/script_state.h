@@ -64,6 +64,7 @@ struct script_request {
 
 struct script_connections; /* script_client.c */
 struct script_talkers;     /* script_resp.c */
+struct script_senders;     /* script_talk.c */
 
 struct script_run {
     const char *path;
@@ -93,6 +94,7 @@ struct script_run {
     size_t request_count, request_capacity;
     struct script_connections *connections;
     struct script_talkers *talkers; /* NULL: none has been named */
+    struct script_senders *senders; /* the same */
     struct errand errand;           /* of the operator */
     uint64_t term, elections;       /* as remembered */
     int leader;
@@ -182,3 +184,8 @@ struct script_request *script_find_by_name(struct script_run *run, const char *n
 script_command script_watch, script_exec, script_hear, script_scan;
 void script_talkers_end(struct script_run *run);
 void script_talkers_lost(struct script_run *run, int slot); /* as script_clients_lost() */
+
+/* -- script_talk.c ------------------------------------------------------------------------------- */
+
+script_command script_send, script_reply;
+void script_senders_end(struct script_run *run);

@@ -149,6 +149,7 @@ bool script_end_world(struct script_run *run)
     }
     script_clients_end(run);
     script_talkers_end(run);
+    script_senders_end(run);
     world_free(run->world);
     run->world = NULL;
     return holds;
