@@ -10,6 +10,8 @@
 #define SMALL_VALUE_SIZE 256
 /* A read that looks at more counts as if it told all that, so that few of them are in one turn. */
 #define LONG_READ_WORK (1u << 20)
+#define NEXT_WRITER_NS \
+    50000000u /* a held write is offered again sooner, unless its client has gone */
 #define SCRIPT_ANSWER_BYTES 16384 /* expected size; the real one is known when the script has run */
 
 /* Answers the request now, or after the requests before it. */
@@ -197,6 +199,34 @@ static bool fits_batch(const struct node *node, const struct kv_command *command
                                       bytes <= node->config->limits.batch_bytes);
 }
 
+/* Whether a write waits at a limit that passes as entries commit. Redis's clients do not expect an
+ * error there, and streams carry their requests. Only one that gets no reply waits even while nothing
+ * commits. */
+static bool waits_at_limit(const struct node *node, const struct client *client,
+                           const struct request *request)
+{
+    return request->noreply || request->may_be_held ||
+           (!node->commits.are_stalled && (client_speaks_resp(client) || client_is_stream(client)));
+}
+
+/* The first write that is held goes first, or small ones would always take the room that a large one
+ * waits for. */
+static bool is_another_next(const struct node *node, const struct client *client)
+{
+    const struct node_commits *commits = &node->commits;
+
+    return node->now_ns < commits->next_writer_ns && commits->next_writer != client_id(client);
+}
+
+static enum client_verdict hold_at_limit(struct node *node, const struct client *client)
+{
+    if (!is_another_next(node, client)) {
+        node->commits.next_writer = client_id(client);
+        node->commits.next_writer_ns = node->now_ns + NEXT_WRITER_NS;
+    }
+    return CLIENT_HELD;
+}
+
 static enum client_verdict take_command(struct node *node, struct client *client,
                                         const struct request *request,
                                         const struct kv_command *command)
@@ -218,16 +248,19 @@ static enum client_verdict take_command(struct node *node, struct client *client
     if (waiting->moved_before > 0 && waiting->moved_before + cost.moved > NODE_MOVED_MAX)
         return CLIENT_HELD;
     const char *full = node_why_full(node, command, &cost, &error);
-    if (full != NULL && error == REPLY_BUSY && (request->noreply || request->may_be_held))
-        return CLIENT_HELD; /* a client that gets no reply is slowed down, not refused */
+    if (full != NULL && error == REPLY_BUSY && waits_at_limit(node, client, request))
+        return hold_at_limit(node, client);
     if (full != NULL)
         return node_refuse(client, request, error, full,
                            error == REPLY_BUSY ? &node->counters.busy : &node->counters.no_space);
+    if (is_another_next(node, client))
+        return CLIENT_HELD;
 
     if (is_large && !node_copy_large(node, client, command))
         return CLIENT_NEXT_TURN;
     if (is_large && node->waiting.commands > 0)
         return node_scripts_hold_batch(node) ? CLIENT_HELD : CLIENT_NEXT_TURN;
+    node->commits.next_writer_ns = 0;
     node_wait_for_batch(node, client, request, command, &cost);
     if (command->type == KV_CALL)
         node_serve_behind(node, &request->call);
