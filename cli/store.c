@@ -201,7 +201,10 @@ static bool greet(struct store *store, bool *wants_password)
     /* The user may have no right to PING. */
     bool is_denied = answers && store_is_denied(&answer);
     *wants_password = answers && answer.type == STORE_ERROR && begins_with(&answer, "NOAUTH");
-    return answers && (answer.type == STORE_WORD || is_denied);
+    /* Then the next request is refused too, and its caller knows whether to wait or give up. */
+    store->takes_no_writes =
+        answers && answer.type == STORE_ERROR && begins_with(&answer, "LOADING");
+    return answers && (answer.type == STORE_WORD || is_denied || store->takes_no_writes);
 }
 
 /* Whether the connection is still open. The node may have closed it since the last request. */
@@ -348,9 +351,8 @@ static const struct {
     int exit_code;
     bool may_pass;
 } refusals[] = {
-    { "CLUSTERDOWN", CLI_NOT_DONE, true },
-    { "TRYAGAIN", CLI_NOT_DONE, true },
-    { "OOM", CLI_NOT_DONE, false },
+    { "CLUSTERDOWN", CLI_NOT_DONE, true }, { "TRYAGAIN", CLI_NOT_DONE, true },
+    { "NOTDONE", CLI_NOT_DONE, true },     { "OOM", CLI_NOT_DONE, false },
     { "UNKNOWN", CLI_UNCERTAIN, true },
 };
 #define REFUSAL_COUNT (sizeof refusals / sizeof refusals[0])
@@ -455,7 +457,7 @@ int store_call(struct cli *cli, bool writes, int count, const struct store_word 
         char reason[CONNECTION_REASON_MAX];
         (void)connection_reason(&store->connection, reason, sizeof reason);
         store_leave(store);
-        if (writes)
+        if (writes && !store->takes_no_writes)
             return cli_say(CLI_UNCERTAIN, "%s: it is not known whether the write was carried out",
                            reason);
         if (i == cli->places.count)

@@ -23,9 +23,10 @@ struct store {
     struct cli *cli;
     struct connection connection;
     bool is_open;
-    int place;     /* index in `cli->places` of the connected node, or of the next to try */
-    size_t answer; /* how many bytes of the input the last answers take */
-    int database;  /* selected by the connection */
+    bool takes_no_writes; /* the node had no leader when it was greeted */
+    int place;            /* index in `cli->places` of the connected node, or of the next to try */
+    size_t answer;        /* how many bytes of the input the last answers take */
+    int database;         /* selected by the connection */
 };
 
 struct store_word {

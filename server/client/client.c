@@ -10,7 +10,7 @@
  *     does not read replies    is not read beyond `output_soft`, and closed beyond `output_max`
  *     asks for large values    reads wait until there is room for their replies
  *     never ends a request     gets an error and is closed after the request time-out
- *     writes faster than disks writes without a reply wait, others are refused
+ *     writes faster than disks writes wait; those of the text protocol with a reply are refused
  *     all of these together    a limit for all buffers; the longest idle holder is closed first
  *
  * Apart from that it is simple. A ready connection is put on the list of work. A turn goes through
@@ -352,6 +352,7 @@ void clients_turn(struct clients *clients, uint64_t now_ns)
     expire_requests(clients);
     expire_stalled(clients);
     expire_lingering(clients);
+    retries_turn(clients);
 }
 
 bool clients_busy(const struct clients *clients)
@@ -374,6 +375,7 @@ uint64_t clients_deadline_ns(const struct clients *clients)
         sooner(&deadline_ns, clients->held_until_ns);
     if (!list_is_empty(&clients->delayed))
         sooner(&deadline_ns, CLIENT_OF(clients->delayed.next, in_stalled)->stalled_ns);
+    sooner(&deadline_ns, retries_deadline_ns(clients));
     return deadline_ns;
 }
 
@@ -451,6 +453,7 @@ struct clients *clients_new(struct os *os, struct reactor *reactor, struct liste
     list_init(&clients->stalled);
     list_init(&clients->delayed);
     list_init(&clients->shaking);
+    list_init(&clients->leaving);
     set_limits(clients, limits);
 
     int result = listener_start(listener, reactor, REACTOR_CLIENT, LISTEN_BACKLOG);

@@ -115,6 +115,10 @@ void clients_set_level(struct clients *clients, uint32_t level, uint32_t level_s
  * PORT". */
 void clients_tell_leader(struct clients *clients, const char *place);
 
+/* Why this node has had no leader for long; NULL: that is not so. Borrowed until the next call.
+ * Meanwhile it names no master, and sends Redis's clients elsewhere (redis/retries.h). */
+void clients_set_leaderless(struct clients *clients, const char *why);
+
 /* Tells a message to its subscribers (redis/subscriptions.h), in the next clients_tell_messages(). */
 struct kv_message;
 void clients_publish(struct clients *clients, const struct kv_message *message);
@@ -199,6 +203,8 @@ void client_answer(struct client *client, const struct request *request, const s
 /* Answers the oldest pending request. `noreply`: the request wants no reply. If the connection is
  * closed, the client is freed with its last pending request. */
 void client_complete(struct client *client, bool noreply, const struct reply *reply);
+/* Call it before refusing all pending requests of the connection: its client may repeat them. */
+void client_expect_refusals(struct client *client);
 /* The answer to the only request, a REQUEST_WAIT, may take for ever: no memory is kept for it, and
  * on_unblock() may end it. */
 void client_begin_wait(struct client *client);

@@ -41,8 +41,10 @@ void client_close(struct client *client)
     list_remove(&client->in_flush);
     list_remove(&client->in_unfinished);
     list_remove(&client->in_lingering);
-    if (client->session != NULL)
+    if (client->session != NULL) {
         session_unsubscribe_all(client);
+        list_remove(&client->session->retries.in_leaving);
+    }
     clients->stats.clients -= !client_is_stream(client);
     client_leave_operators(client);
     clients->accept_paused_ns = 0; /* a descriptor is free again */

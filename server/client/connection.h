@@ -145,7 +145,9 @@ struct clients {
 
     struct list_link all, runnable, starved, held, flush, unfinished, stalled, lingering, operators;
     struct list_link delayed, shaking;
-    uint64_t shaken_ns; /* when the handshakes of the last turn ended */
+    struct list_link leaving;   /* sessions: redis/retries.h */
+    const char *why_leaderless; /* clients_set_leaderless() */
+    uint64_t shaken_ns;         /* when the handshakes of the last turn ended */
     struct password_source password_sources[PASSWORD_SOURCES_MAX];
     bool memory_was_released; /* since `starved` was last tried */
     bool has_completed;       /* a request was completed since `held` was last tried */

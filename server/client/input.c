@@ -73,12 +73,13 @@ static enum step admit_read(const struct client *client, uint64_t cost)
     return all > clients->memory_max - clients->memory_max / 4 ? STEP_STARVES : STEP_DONE;
 }
 
-static void count_pending(struct client *client, uint64_t cost)
+static void count_pending(struct client *client, const struct request *request, uint64_t cost)
 {
     client->outstanding++;
     client->clients->outstanding++;
     client->reserved_bytes += cost;
     client->clients->reserved_bytes += cost;
+    retries_on_pending(client, request);
 }
 
 /* Answers `auth`, and all requests that come before it. */
@@ -112,13 +113,12 @@ static enum step ask_for_password(struct client *client, const struct request *r
     return STEP_DONE;
 }
 
-static enum step refuse_text(struct client *client, const struct request *request, const char *text)
+static enum step refuse(struct client *client, const struct request *request,
+                        const struct reply *refusal)
 {
-    const struct reply reply = { .type = REPLY_ERROR, .error = REPLY_REFUSED, .text = text };
-
     if (!input_may_answer(client))
         return STEP_WAITS;
-    client_answer(client, request, &reply);
+    client_answer(client, request, refusal);
     return STEP_DONE;
 }
 
@@ -130,11 +130,11 @@ static enum step hand_over(struct client *client, const struct request *request,
     case CLIENT_ANSWERED:
         break;
     case CLIENT_PENDING:
-        count_pending(client, cost);
+        count_pending(client, request, cost);
         break;
     case CLIENT_ALONE:
         assert(client->outstanding == 0);
-        count_pending(client, cost);
+        count_pending(client, request, cost);
         client->waits_for_all = true;
         break;
     case CLIENT_LATER:
@@ -170,10 +170,11 @@ static enum step offer(struct client *client, struct request *request)
     const bool is_text = client->session == NULL && !client_is_stream(client);
     const char *why =
         is_text && client->rights != NULL ? rights_check_text(client->rights, request) : NULL;
+    struct reply refusal = { .type = REPLY_ERROR, .error = REPLY_REFUSED, .text = why };
     enum step step;
 
-    if (why != NULL)
-        return refuse_text(client, request, why);
+    if (why != NULL || !retries_allow(client, request, &refusal))
+        return refuse(client, request, &refusal);
     if (!client_await_users(client, need_of(client, request), &step))
         return step;
     if (!client_may_ask(client, request)) {
@@ -340,6 +341,7 @@ static enum step parse_one(struct client *client, const uint8_t *bytes, size_t s
     }
     if (client_is_stream(client))
         return parse_relayed(client, bytes, size, used);
+    retries_on_parse(client);
     return client->session != NULL ? session_parse(client, bytes, size, used)
                                    : parse_text(client, bytes, size, used);
 }
@@ -500,6 +502,7 @@ static enum step receive_shared(struct client *client, struct input_budget *budg
     size_t size = leftover_size(client);
     if (size > 0)
         memcpy(shared, client->input + client->input_start, size);
+    retries_on_receive(client);
     size_t count = receive(client, shared + size, CLIENT_TURN_BYTES, budget);
     if (count == 0)
         return STEP_NEEDS;

@@ -291,6 +291,7 @@ void client_complete(struct client *client, bool noreply, const struct reply *re
     }
     client->clients->outstanding--;
     client->clients->has_completed = true;
+    retries_on_complete(client);
     client_release_reserved(client, client->reserved_bytes / outstanding);
     if (client->outstanding == 0)
         client->waits_for_all = false;

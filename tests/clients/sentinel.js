@@ -1,11 +1,11 @@
-// As sentinel.py: by `ioredis` or `redis`, at the ports that follow.
+// As sentinel.py: by `ioredis` or `redis`, at each HOST:PORT that follows.
 import { once } from 'node:events';
 import { setTimeout as sleep } from 'node:timers/promises';
 import Redis from 'ioredis';
 import { createSentinel } from 'redis';
 
-const [library, ...ports] = process.argv.slice(2);
-const nodes = ports.map((port) => ({ host: '127.0.0.1', port: Number(port) }));
+const [library, ...places] = process.argv.slice(2);
+const nodes = places.map((place) => place.split(':')).map(([host, port]) => ({ host, port: Number(port) }));
 const client = library === 'ioredis'
   ? new Redis({ sentinels: nodes, name: 'mymaster' })
   : createSentinel({ name: 'mymaster', sentinelRootNodes: nodes });

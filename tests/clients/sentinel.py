@@ -1,4 +1,4 @@
-"""Increments a key through redis-py and its Sentinels, at the ports that are given. Once a line comes in, it counts how
+"""Increments a key through redis-py and its Sentinels, at each HOST:PORT that is given. Once a line comes in, it counts how
 long it takes until that works again, in seconds."""
 
 import sys
@@ -7,7 +7,7 @@ import time
 import redis
 from redis.sentinel import Sentinel
 
-nodes = [("127.0.0.1", int(port)) for port in sys.argv[1:]]
+nodes = [(host, int(port)) for host, port in (place.split(":") for place in sys.argv[1:])]
 client = Sentinel(nodes, socket_timeout=1).master_for("mymaster")
 client.incr("n")
 print("ready", flush=True)

@@ -1,5 +1,6 @@
 /* Real nodes on simulated machines: what they tell their users, and how much they do in a turn. */
 #include <check.h>
+#include <errno.h>
 #include <signal.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -991,11 +992,11 @@ static void send_writes(struct world *world, struct net_end *end, int count, siz
 }
 
 /* Of what a leader has taken and never commits, it keeps so much for the next one, and its clients do not notice.
- * They are told to send the rest again. */
+ * A connection with more is told to send all of it again: a refusal must not overtake the answers before it. */
 START_TEST(a_deposed_leader_keeps_as_much_as_it_may)
 {
-    enum { SIZE = 60000, COUNT = 100 };
-    const uint64_t kept = DEPOSED_BYTES_MAX / SIZE;
+    enum { SIZE = 60000, COUNT = 100, FEW = 10 };
+    _Static_assert(COUNT * SIZE > DEPOSED_BYTES_MAX, "more than is kept");
     char answers[COUNT * 200];
     struct world *world = world_new(3, 46);
     world->config.limits.value_bytes = SIZE;
@@ -1006,19 +1007,138 @@ START_TEST(a_deposed_leader_keeps_as_much_as_it_may)
     net_set_window(world->net, 1 << 20, 1 << 20);
     start_all(world);
     int leader = wait_for_leader(world);
-    struct net_end *end = client_connect(world, leader);
+    struct net_end *modest = client_connect(world, leader), *end = client_connect(world, leader);
 
     isolate(world, leader, true);
     uint64_t before = raft_of(world, leader)->last_index;
+    send_writes(world, modest, FEW, SIZE);
+    run_for(world, 50 * MS);
     send_writes(world, end, COUNT, SIZE);
     run_for(world, 100 * MS);
-    ck_assert_uint_eq(raft_of(world, leader)->last_index, before + COUNT);
+    ck_assert_uint_eq(raft_of(world, leader)->last_index, before + FEW + COUNT);
     while (leader_of(world) == leader)
         run_for(world, 100 * MS);
     isolate(world, leader, false);
     client_read(world, end, answers, sizeof answers, COUNT);
-    ck_assert_int_eq(count_lines(answers, "+OK"), (int)kept + 1);
-    ck_assert_int_eq(count_lines(answers, "-TRYAGAIN"), COUNT - (int)kept - 1);
+    ck_assert_int_eq(count_lines(answers, "-TRYAGAIN"), COUNT);
+    client_read(world, modest, answers, sizeof answers, FEW);
+    ck_assert_int_eq(count_lines(answers, "+OK"), FEW);
+    world_free(world);
+}
+END_TEST
+
+static struct net_end *redis_connect(struct world *world, int slot, const char *request)
+{
+    struct net_end *end = client_connect(world, slot);
+    char heard[512];
+
+    ask(world, end, "ping\r\n", "+PONG\r\n");
+    client_send(end, request);
+    run_for(world, 100 * MS);
+    (void)net_recv(end, heard, sizeof heard);
+    return end;
+}
+
+/* What has come begins with `front`, or is nothing if that is empty; and then the connection ends. */
+static void expect_end(struct net_end *end, const char *front)
+{
+    char heard[1024] = "";
+
+    (void)net_recv(end, heard, sizeof heard - 1);
+    ck_assert_msg(strncmp(heard, front, *front == '\0' ? 1 : strlen(front)) == 0, "%s", heard);
+    ck_assert_int_eq(net_recv(end, heard, 1), 0);
+}
+
+/* The leader, or a follower. */
+START_TEST(a_node_that_is_cut_off_sends_redis_clients_elsewhere)
+{
+    struct world *world = world_new(3, 47);
+    start_all(world);
+    const int slot = (wait_for_leader(world) + _i) % 3;
+    run_for(world, 2 * S); /* until the cluster has messages and lists */
+    struct net_end *text = client_connect(world, slot);
+    struct net_end *idle = redis_connect(world, slot, "get k\r\n");
+    struct net_end *writer = redis_connect(world, slot, "get k\r\n");
+    struct net_end *subscriber = redis_connect(world, slot, "subscribe news\r\n");
+    struct net_end *listener = redis_connect(world, slot, "subscribe +switch-master\r\n");
+    struct net_end *reader = redis_connect(world, slot, "xread block 0 streams s $\r\n");
+    struct net_end *popper = redis_connect(world, slot, "brpop jobs 0\r\n");
+    struct net_end *caller = redis_connect(world, slot, "rpush asked x\r\nblpop answer 0\r\n");
+    struct net_end *mover = redis_connect(world, slot, "blmove jobs mine left left 0\r\n");
+    char byte;
+
+    client_send(text, "version\r\n");
+    expect_soon(world, text, "VERSION");
+    isolate(world, slot, true);
+    client_send(writer, "incr n\r\n");
+    run_for(world, 2500 * MS);
+    expect_end(idle, "");
+    expect_end(subscriber, "");
+    expect_end(listener, "");
+    expect_end(reader, "-CLUSTERDOWN");
+    ck_assert_int_eq(net_recv(writer, &byte, 1), -EAGAIN); /* the log may still tell */
+    ck_assert_int_eq(net_recv(popper, &byte, 1), -EAGAIN);
+
+    struct net_end *asker = client_connect(world, slot), *greeter = client_connect(world, slot);
+    ask(world, asker, "echo a\r\nsentinel masters\r\nsentinel get-master-addr-by-name m\r\n",
+        "$1\r\na\r\n*0\r\n*-1\r\n");
+    client_send(greeter, "ping\r\n");
+    run_for(world, 4500 * MS);
+    expect_end(greeter, "-LOADING no leader is known");
+    expect_end(writer, "-UNKNOWN");
+    expect_end(mover, "-UNKNOWN");
+    expect_end(caller, "-UNKNOWN");
+    expect_end(popper, "");
+    ask(world, asker, "sentinel master m\r\n", "-NOQUORUM no leader is known\r\n");
+    client_send(text, "get k\r\n");
+    expect_soon(world, text, "ERR_UNAVAILABLE");
+
+    isolate(world, slot, false);
+    run_for(world, 5 * S);
+    ask(world, asker, "ping\r\nincr m\r\n", "+PONG\r\n:1\r\n");
+    world_free(world);
+}
+END_TEST
+
+/* At the leader, or a follower. */
+START_TEST(writes_of_redis_clients_wait_for_room_in_the_log)
+{
+    enum { SIZE = 20000, COUNT = 30 };
+    char answers[COUNT * 200];
+    struct world *world = world_new(3, 48);
+    world->config.limits.value_bytes = SIZE;
+    world->config.limits.uncommitted_bytes = 2 * SIZE;
+    net_set_window(world->net, 1 << 20, 1 << 20);
+    start_all(world);
+    struct net_end *end = client_connect(world, (wait_for_leader(world) + _i) % 3);
+
+    send_writes(world, end, COUNT, SIZE);
+    client_read(world, end, answers, sizeof answers, COUNT);
+    ck_assert_int_eq(count_lines(answers, "+OK"), COUNT);
+    world_free(world);
+}
+END_TEST
+
+START_TEST(small_writes_do_not_keep_a_large_one_waiting)
+{
+    enum { LARGE = 20000, SMALL = 1000, COUNT = 600 };
+    char answers[COUNT * 8];
+    struct world *world = world_new(3, 49);
+    world->config.limits.value_bytes = LARGE;
+    world->config.limits.uncommitted_bytes = 2 * LARGE;
+    world->config.limits.batch_bytes = 4 * SMALL;
+    world->config.limits.pipeline = COUNT;
+    net_set_window(world->net, 1 << 20, 1 << 20);
+    start_all(world);
+    const int leader = wait_for_leader(world);
+    struct net_end *small = client_connect(world, leader), *large = client_connect(world, leader);
+
+    send_writes(world, small, COUNT, SMALL);
+    run_for(world, 2 * MS);
+    send_writes(world, large, 1, LARGE);
+    client_read(world, large, answers, sizeof answers, 1);
+    ck_assert_str_eq(answers, "+OK\r\n");
+    ck_assert_uint_lt(net_readable(small), COUNT / 2 * strlen("+OK\r\n"));
     world_free(world);
 }
 END_TEST
@@ -1087,6 +1207,9 @@ int main(void)
                         sizeof news / sizeof news[0]);
     tcase_add_test(tests, readers_of_a_stream_at_a_follower_do_not_wait_for_a_heartbeat);
     tcase_add_test(tests, a_deposed_leader_keeps_as_much_as_it_may);
+    tcase_add_loop_test(tests, a_node_that_is_cut_off_sends_redis_clients_elsewhere, 0, 2);
+    tcase_add_loop_test(tests, writes_of_redis_clients_wait_for_room_in_the_log, 0, 2);
+    tcase_add_test(tests, small_writes_do_not_keep_a_large_one_waiting);
     tcase_add_test(tests, clients_speak_tls_once_the_certificate_is_there);
 
     Suite *suite = suite_create("sim");

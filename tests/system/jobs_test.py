@@ -157,5 +157,42 @@ def no_job_is_lost(build):
             library.judge()
 
 
+def an_idle_celery_worker_outlasts_its_cluster(build):
+    """It would exit after any error that is not about its connection."""
+    if not Celery.is_installed():
+        print("  left out: Celery is not installed")
+        return
+    with Cluster(build, 3) as cluster, contextlib.ExitStack() as stack:
+        cluster.start()
+        home, *others = cluster.nodes
+        done, log = cluster.directory / "done", cluster.directory / "celery.out"
+        done.touch()
+        environment = dict(os.environ, REDIS_URL=f"redis://{home.host}:{home.client_port}", DONE=str(done),
+                           PYTHONDONTWRITEBYTECODE="1")
+        worker = stack.enter_context(subprocess.Popen(
+            [DEBIAN_PYTHON, "-m", "celery", "-A", "jobs", "worker", "-P", "threads", "-l", "WARNING"], cwd=CLIENTS,
+            env=environment, stdout=stack.enter_context(log.open("ab")), stderr=subprocess.STDOUT))
+        stack.callback(worker.kill)
+
+        def until(sentence, predicate):
+            eventually(sentence, lambda: worker.poll() is not None or predicate(), START_SECONDS_MAX)
+            check(worker.poll() is None, f"the worker lives until {sentence}\n{log.read_text()[-2000:]}")
+
+        def run_job(name):
+            subprocess.run([DEBIAN_PYTHON, "-c", f"import jobs; jobs.job.delay('{name}')"], cwd=CLIENTS, env=environment,
+                           check=True)
+            until(f"it runs the job {name}", lambda: name in done.read_text().split())
+
+        run_job("first")
+        for node in others:
+            node.kill()
+        until("it has tried to connect again", lambda: "Trying again" in log.read_text())
+        cluster.start()
+        run_job("second")
+        home.stop()
+        cluster.start()
+        run_job("third")
+
+
 if __name__ == "__main__":
-    run(no_job_is_lost, seconds=START_SECONDS_MAX + 60 + 20 * CHANGES)
+    run(no_job_is_lost, an_idle_celery_worker_outlasts_its_cluster, seconds=START_SECONDS_MAX + 60 + 20 * CHANGES)

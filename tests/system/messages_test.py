@@ -9,7 +9,7 @@ from contextlib import ExitStack
 
 from cluster import CALM, Cluster, check, eventually, free_ports, run
 from redis_test import Redis
-from resp import Refused, Resp, encode, parse, serves
+from resp import Refused, Resp, encode, parse
 
 # Who says what. `a` listens, `b` publishes.
 TALK = """
@@ -333,14 +333,18 @@ def a_node_that_starts_tells_nothing_old(build):
             node.kill()
         first, *others = cluster.nodes
         first.start()
-        eventually("it has clients", lambda: serves(first.client_port))
-        with Resp(first.client_port, timeout=30) as listener:
-            join = encode(["SUBSCRIBE", "+49 30 1"])
-            listener.send(join)
+        eventually("it has clients", first.status)
+        with ExitStack() as stack:
+            def subscribe():
+                listener = stack.enter_context(Resp(first.client_port, timeout=30))
+                listener.send(encode(["SUBSCRIBE", "+49 30 1"]))
+                return listener
+
+            listener = subscribe()
             for node in others:
                 node.start()
             while (answer := listener.raw()).startswith(b"-CLUSTERDOWN"):
-                listener.send(join)
+                listener = subscribe()
             check(parse(answer) == [b"subscribe", b"+49 30 1", 1], "it has subscribed")
             with Resp(cluster.leader().client_port) as client:
                 client.value("PUBLISH", "+49 30 1", "new")

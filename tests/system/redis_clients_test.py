@@ -4,6 +4,7 @@ out where it is not installed.
 
 What the libraries do stands in tests/clients/, a program for each; those from npm need `npm ci` there."""
 
+import contextlib
 import os
 import pty
 import re
@@ -12,7 +13,8 @@ import shutil
 import subprocess
 import time
 
-from cluster import CALM, Cluster, check, patience, run
+import netns
+from cluster import CALM, Cluster, check, eventually, patience, run
 from libraries import (CLIENTS, build_hiredis, build_redigo, has_hiredis, has_npm, has_redigo,
                        python_with_redis)
 
@@ -140,24 +142,59 @@ def clients_of_redis_use_any_node(build):
             print(f"  {use.__name__}: {time.monotonic() - began:.1f} s", flush=True)
 
 
-def sentinels_lead_to_the_next_leader(build):
-    """Who is connected to the leader when it dies works on with another node."""
+def sentinel_programs():
     python = python_with_redis()
     commands = [[python, CLIENTS / "sentinel.py"]] if python else []
-    if has_npm():
-        commands += [["node", CLIENTS / "sentinel.js", library] for library in ("ioredis", "redis")]
-    with Cluster(build, 3) as cluster:
-        for command in commands:
+    return commands + [["node", CLIENTS / "sentinel.js", library] for library in ("ioredis", "redis") if has_npm()]
+
+
+class SentinelClient:
+    """One of these programs, which has written once by the master that its Sentinels name. It asks them in their order."""
+
+    def __init__(self, stack, command, nodes):
+        self.name = " ".join([command[1].name, *command[2:]])
+        self.process = stack.enter_context(subprocess.Popen(
+            [*map(str, command), *(f"{node.host}:{node.client_port}" for node in nodes)], text=True,
+            stdin=subprocess.PIPE, stdout=subprocess.PIPE))
+        stack.callback(self.process.kill)
+        said = self.process.stdout.readline()
+        check(said == "ready\n", f"{self.name} finds a master that takes writes: {said!r}")
+
+    def write_again(self, seconds):
+        told = self.process.communicate("go\n", timeout=patience(10))[0].split()
+        check(len(told) == 1, f"{self.name} has nothing to remark, or it would wait: {told}")
+        print(f"  {self.name}: {float(told[0]):.2f} s")
+        check(float(told[0]) < patience(seconds), "it is back soon")
+
+
+def sentinels_lead_to_the_next_leader(build):
+    """Who is connected to the leader when it dies works on with another node."""
+    with Cluster(build, 3) as cluster, contextlib.ExitStack() as stack:
+        for command in sentinel_programs():
             leader = cluster.start()
             cluster.agree()
-            with subprocess.Popen([str(word) for word in command + cluster.ports], text=True,
-                                  stdin=subprocess.PIPE, stdout=subprocess.PIPE) as client:
-                remarks = list(iter(client.stdout.readline, "ready\n"))
-                leader.kill()
-                told = client.communicate("go\n")[0].split()
-            check(not remarks and len(told) == 1, f"it has nothing to remark, or it would wait: {remarks} {told}")
-            print(f"  {command[1].name} {' '.join(command[2:])}: {float(told[0]):.2f} s")
-            check(float(told[0]) < patience(3), "it is back soon")
+            client = SentinelClient(stack, command, cluster.nodes)
+            leader.kill()
+            client.write_again(3)
 
 
-run(clients_of_redis_use_any_node, sentinels_lead_to_the_next_leader, seconds=180)
+def sentinels_lead_away_from_a_node_that_is_cut_off(build):
+    """Clients reach all nodes, and ask that one first: those that were connected to it, and new ones."""
+    if netns.refusal() is not None:
+        print(f"  left out: {netns.refusal()}")
+        return
+    with netns.Network(3) as network, netns.NetworkCluster(network, build, 3) as cluster, contextlib.ExitStack() as stack:
+        cluster.start()
+        cluster.agree()
+        leader, others = cluster.leader(), cluster.followers()
+        connected = [SentinelClient(stack, command, [leader, *others]) for command in sentinel_programs()]
+        network.cut(netns.between([leader.id], [node.id for node in others]))
+        eventually("it leads no more", lambda: leader.status()["role"] != "leader")
+        for client in connected:
+            client.write_again(4)
+        for command in sentinel_programs():
+            SentinelClient(stack, command, [leader, *others])
+
+
+run(clients_of_redis_use_any_node, sentinels_lead_to_the_next_leader, sentinels_lead_away_from_a_node_that_is_cut_off,
+    seconds=180)

@@ -77,9 +77,14 @@ def _parse(answer):
     return items, rest
 
 
+def ask_anew(port, *arguments):
+    """By a new connection: a node closes one to which it has said CLUSTERDOWN or TRYAGAIN."""
+    with Resp(port) as client:
+        return client.ask(*arguments)
+
+
 def serves(port):
     try:
-        with Resp(port) as client:
-            return client.ask("PING") == b"+PONG\r\n"
+        return ask_anew(port, "PING") == b"+PONG\r\n"
     except OSError:
         return False

@@ -12,7 +12,7 @@ import threading
 import time
 
 from cluster import CALM, Cluster, Node, Settings, Workers, check, cpu_seconds, eventually, patience, rss_bytes, run
-from resp import Refused, Resp, encode
+from resp import Refused, Resp, ask_anew, encode
 
 ADD = "local n = redis.call('GET', KEYS[1]) redis.call('SET', KEYS[1], (n or 0) + ARGV[1]) return redis.call('GET', KEYS[1])"
 RELEASE = "if redis.call('GET', KEYS[1]) == ARGV[1] then return redis.call('DEL', KEYS[1]) end return 0"
@@ -144,7 +144,7 @@ def a_script_is_refused_while_nothing_commits(build):
             check(client.ask("EVAL", "return 1", 0).startswith(b"-TRYAGAIN nothing commits"),
                   "it does not wait for a disk that may never come back")
             node.stall.unlink()
-            eventually("scripts run again", lambda: client.ask("EVAL", "return 1", 0) == b":1\r\n")
+        eventually("scripts run again", lambda: ask_anew(node.client_port, "EVAL", "return 1", 0) == b":1\r\n")
 
 
 def requests_can_be_told_apart(build):

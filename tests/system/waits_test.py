@@ -9,7 +9,7 @@ import time
 from cluster import CALM, Cluster, Workers, check, eventually, free_ports, make_whole, patience, run
 from membership import hand_over
 from redis_test import Redis
-from resp import Resp, encode, parse
+from resp import Resp, ask_anew, encode, parse
 
 CHANGES = int(os.environ.get("RAFTKV_FAILOVER_CHANGES", "3" if "RAFTKV_TEST_SHORT" in os.environ else "9"))
 FAULT_SECONDS = 0.7
@@ -528,8 +528,8 @@ def a_wait_outlasts_a_time_without_a_leader(build):
                 node.kill()
             check(reader.raw().startswith(b"-CLUSTERDOWN"), "who only reads is sent away")
             others[0].start()
-            eventually("there is a leader", lambda: observer.ask("EXISTS", "k") == b":0\r\n")
-            observer.ask("RPUSH", "k", "a")
+            eventually("there is a leader", lambda: ask_anew(home.client_port, "EXISTS", "k") == b":0\r\n")
+            ask_anew(home.client_port, "RPUSH", "k", "a")
             answer = worker.raw()
             check(answer == b"*2\r\n$1\r\nk\r\n$1\r\na\r\n", f"the worker has gone on waiting: {answer}")
 

@@ -2139,6 +2139,116 @@ START_TEST(a_sentinel_names_a_node_that_serves)
 }
 END_TEST
 
+/* -- What libraries repeat (server/client/redis/retries.h) ---------------------------------------- */
+
+/* Sends `requests`, which the owner keeps. The layer's clock stands still from now on. */
+static void begin_pipeline(const char *requests)
+{
+    world_init(&world, &usual);
+    clients_set_level(world.clients, ENTRY_LEVEL_KNOWN, 0);
+    world.still_ns = os_now_ns(world.os);
+    peer_open(&world, &peer);
+    expect_talk(&world, &peer, "ping\r\nset earlier pipeline\r\n", "+PONG\r\n+OK\r\n");
+    world.manner = WHEN_TOLD;
+    peer.in_size = 0;
+    peer_say(&peer, requests, strlen(requests));
+    await_requests(&world, &peer, 2);
+    settle(&world, &peer);
+}
+
+static void refuse_first(enum reply_error error)
+{
+    world.pending_count--;
+    client_complete(world.pending[world.pending_first++].client, false,
+                    &(struct reply){ .type = REPLY_ERROR, .error = error, .text = "why" });
+}
+
+static void look(int count)
+{
+    for (int i = 0; i < count; i++) {
+        world.still_ns += RETRIES_LOOK_NS;
+        settle(&world, &peer);
+    }
+}
+
+#define EARLIER " an earlier request of this connection was refused: connect again\r\n"
+
+/* The first request is refused. ECHO keeps what follows it from the owner until then. */
+static const struct {
+    const char *requests;
+    enum reply_error error;
+    const char *replies;
+    bool ends;
+} refused_pipelines[] = {
+    { "get a\r\nset b c\r\n", REPLY_UNAVAILABLE, "-NOTDONE why\r\n+OK\r\n", false },
+    { "set a b\r\nset b c\r\n", REPLY_BUSY, "-NOTDONE why\r\n+OK\r\n", false },
+    { "set a b\r\nget b\r\n", REPLY_BUSY, "-TRYAGAIN why\r\n$1\r\nb\r\n", true },
+    { "get a\r\necho e\r\nset b c\r\nget d\r\n", REPLY_UNAVAILABLE,
+      "-CLUSTERDOWN why\r\n$1\r\ne\r\n-CLUSTERDOWN" EARLIER "$1\r\nd\r\n", true },
+    { "get a\r\nmulti\r\nset b c\r\nexec\r\neval x 0\r\n", REPLY_BUSY,
+      "-TRYAGAIN why\r\n+OK\r\n+QUEUED\r\n-TRYAGAIN" EARLIER "-TRYAGAIN" EARLIER, true },
+    { "set a b\r\necho e\r\nset b c\r\n", REPLY_TIMEOUT, "-UNKNOWN why\r\n$1\r\ne\r\n+OK\r\n",
+      false },
+    { "set a b\r\necho e\r\nset b c\r\n", REPLY_NO_SPACE, "-OOM why\r\n$1\r\ne\r\n+OK\r\n", false },
+    { "blpop a 0\r\nset b c\r\n", REPLY_UNAVAILABLE, "", true },
+    { "bzpopmin a 0\r\n", REPLY_TIMEOUT, "", true },
+    { "blpop a 0\r\n", REPLY_NO_SPACE, "-OOM why\r\n", false },
+    { "blmove a b left left 0\r\n", REPLY_TIMEOUT, "-UNKNOWN why\r\n", false },
+};
+
+START_TEST(no_write_follows_an_error_that_invites_a_retry)
+{
+    begin_pipeline(refused_pipelines[_i].requests);
+    refuse_first(refused_pipelines[_i].error);
+    world.manner = NEXT_TURN;
+    await_size(&world, &peer, strlen(refused_pipelines[_i].replies));
+    look(2);
+    if (refused_pipelines[_i].ends)
+        await_end(&world, &peer);
+    expect_in(&peer, refused_pipelines[_i].replies);
+    ck_assert_int_eq(peer.at_end, refused_pipelines[_i].ends);
+}
+END_TEST
+
+START_TEST(a_connection_is_not_closed_within_a_pipeline)
+{
+    begin_pipeline("set a b\r\n");
+    clients_set_leaderless(world.clients, "alone");
+    look(2 * RETRIES_LOOKS_MAX);
+    world.still_ns += RETRIES_LOOK_NS - 1;
+    settle(&world, &peer);
+    refuse_first(REPLY_TIMEOUT);
+    world.still_ns++; /* the rest of the pipeline is on its way */
+    settle(&world, &peer);
+    expect_talk(&world, &peer, "echo a\r\necho", "$1\r\na\r\n");
+    look(2);
+    expect_talk(&world, &peer, " b\r\n", "$1\r\nb\r\n");
+    look(1);
+    await_end(&world, &peer);
+}
+END_TEST
+
+START_TEST(a_client_that_never_pauses_is_closed_too)
+{
+    begin_pipeline("get a\r\necho");
+    refuse_first(REPLY_UNAVAILABLE);
+    look(RETRIES_LOOKS_MAX + 1);
+    await_end(&world, &peer);
+}
+END_TEST
+
+START_TEST(who_was_refused_nothing_stays_if_a_leader_is_back)
+{
+    begin_pipeline("set a b\r\n");
+    clients_set_leaderless(world.clients, "alone");
+    look(2);
+    clients_set_leaderless(world.clients, NULL);
+    world.manner = NEXT_TURN;
+    look(2);
+    expect_talk(&world, &peer, "set a b\r\n", "+OK\r\n");
+}
+END_TEST
+
 /* -- Passwords ------------------------------------------------------------------------------------ */
 
 #define REFUSED "ERR_REFUSED this is not the password\r\n"
@@ -2479,6 +2589,7 @@ START_TEST(without_a_leader_a_node_still_says_how_it_is)
     const struct kv_allocator allocator = counting_allocator(&counting);
     struct kv *kv = kv_new(&allocator, (const uint8_t *)"sixteen byte key");
     ask_with_users(kv, "ping\r\n", "+PONG\r\n", own_requests[_i].request);
+    world.still_ns = os_now_ns(world.os); /* or a refusal closes the connection */
     world.pending_count--;
     client_complete(world.pending[world.pending_first].client, true, &refusal);
     settle(&world, &peer);
@@ -2486,6 +2597,8 @@ START_TEST(without_a_leader_a_node_still_says_how_it_is)
     ck_assert_int_eq(peer.in[0] == '-', own_requests[_i].needs_leader);
     ck_assert_int_eq(memmem(peer.in, peer.in_size, "no leader", 9) != NULL,
                      own_requests[_i].needs_leader);
+    ck_assert_int_eq(memcmp(peer.in, "-LOADING", 8) == 0,
+                     strncmp(own_requests[_i].request, "auth", 4) == 0);
     expect_talk(&world, &peer, "ping\r\n", "+PONG\r\n");
     peer_close(&peer);
     world_release(&world);
@@ -3242,6 +3355,11 @@ int main(void)
     tcase_add_test(tcase, many_messages_are_told_in_several_turns);
     tcase_add_test(tcase, a_message_is_compared_with_many_patterns_in_several_turns);
     tcase_add_test(tcase, a_sentinel_names_a_node_that_serves);
+    tcase_add_loop_test(tcase, no_write_follows_an_error_that_invites_a_retry, 0,
+                        sizeof refused_pipelines / sizeof refused_pipelines[0]);
+    tcase_add_test(tcase, a_connection_is_not_closed_within_a_pipeline);
+    tcase_add_test(tcase, a_client_that_never_pauses_is_closed_too);
+    tcase_add_test(tcase, who_was_refused_nothing_stays_if_a_leader_is_back);
     tcase_add_test(tcase, a_wrong_password_is_answered_late);
     tcase_add_test(tcase, a_slow_reader_stays_one_after_a_wrong_password);
     tcase_add_test(tcase, connections_of_an_address_guess_one_after_the_other);

@@ -177,7 +177,7 @@ START_TEST(refusals_begin_with_the_right_word)
     for (size_t i = 0; i < sizeof rows / sizeof rows[0]; i++) {
         const struct reply reply = { .type = REPLY_ERROR, .error = rows[i].error, .text = "why" };
         struct resp_printed printed;
-        resp_print_refusal(&reply, &printed);
+        resp_print_refusal(resp_word_of(reply.error), &reply, &printed);
         ck_assert_uint_eq(printed.head_size, strlen(rows[i].expected));
         ck_assert_mem_eq(printed.head, rows[i].expected, printed.head_size);
     }

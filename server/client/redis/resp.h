@@ -88,7 +88,9 @@ int resp_print_score(const struct kv_answer *answer, char text[RESP_SCORE_MAX]);
 
 void resp_print(const struct kv_answer *answer, enum resp_version version,
                 struct resp_printed *printed);
-/* Prints the node's errors in the form of Redis errors. */
-void resp_print_refusal(const struct reply *reply, struct resp_printed *printed);
+/* Prints the node's errors in the form of Redis errors. `word`: resp_word_of(), unless retries.h
+ * chooses another. */
+const char *resp_word_of(enum reply_error error);
+void resp_print_refusal(const char *word, const struct reply *reply, struct resp_printed *printed);
 /* Prints "-<text>". Replaces line ends in the text. */
 void resp_print_error(const char *text, struct resp_printed *printed);

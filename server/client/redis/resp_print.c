@@ -1,6 +1,4 @@
-/* Prints answers as RESP, with Redis's error codes. The code decides whether a client repeats the
- * request by itself. So CLUSTERDOWN, TRYAGAIN and OOM are only sent if nothing has taken effect. If
- * that is not certain, the code is UNKNOWN, which no client repeats. */
+/* Prints answers as RESP, with Redis's error codes. */
 #include <inttypes.h>
 #include <stdarg.h>
 #include <stdio.h>
@@ -289,9 +287,9 @@ void resp_print(const struct kv_answer *answer, enum resp_version version,
     }
 }
 
-void resp_print_refusal(const struct reply *reply, struct resp_printed *printed)
+const char *resp_word_of(enum reply_error error)
 {
-    static const char *const codes[REPLY_ERROR_COUNT] = {
+    static const char *const words[REPLY_ERROR_COUNT] = {
         [REPLY_REDIRECT] = "CLUSTERDOWN the leader is",
         [REPLY_UNAVAILABLE] = "CLUSTERDOWN",
         [REPLY_TIMEOUT] = "UNKNOWN",
@@ -302,5 +300,10 @@ void resp_print_refusal(const struct reply *reply, struct resp_printed *printed)
         [REPLY_REFUSED] = "ERR",
     };
 
-    put_line(printed, '-', codes[reply->error], reply->text == NULL ? "" : reply->text);
+    return words[error];
+}
+
+void resp_print_refusal(const char *word, const struct reply *reply, struct resp_printed *printed)
+{
+    put_line(printed, '-', word, reply->text == NULL ? "" : reply->text);
 }

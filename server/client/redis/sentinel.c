@@ -23,7 +23,7 @@ struct member_lines {
     int count, voters;
     int own;    /* this node; -1: not a member */
     int leader; /* -1: unknown */
-    int master; /* the leader, or the node to name instead; -1: there are no members */
+    int master; /* the leader, or the node to name instead; -1: none */
     struct member_line items[MEMBERS_MAX];
 };
 
@@ -197,7 +197,7 @@ static void describe(struct client *client, const struct member_lines *members, 
                      unsigned kind)
 {
     const struct member_line *member = &members->items[i];
-    const struct member_line *master = &members->items[members->master];
+    const struct member_line *master = kind == REPLICA ? &members->items[members->master] : member;
     char place[sizeof member->host + sizeof member->port], run_id[SESSION_RUN_ID_SIZE], others[16],
         quorum[16];
     const char *const facts[FACT_COUNT] = {
@@ -253,13 +253,22 @@ static const struct member_lines *members_of(const struct client *client)
     return client->session->members;
 }
 
-/* Answers with an error and returns true if there is no such service. */
+/* These answer with an error and return true if there is no such service, or if it has no master. */
 static bool refuse_name(struct client *client, const struct kv_argument *name)
 {
-    if (members_of(client)->master >= 0 && is_served(client->clients, name))
+    if (members_of(client)->count > 0 && is_served(client->clients, name))
         return false;
     session_say_error(client, "ERR No such master with that name");
     return true;
+}
+
+static bool refuse_master(struct client *client, const struct kv_argument *name)
+{
+    if (refuse_name(client, name))
+        return true;
+    if (members_of(client)->master < 0)
+        session_say_error(client, "NOQUORUM no leader is known");
+    return members_of(client)->master < 0;
 }
 
 static enum step say_address(struct client *client, const struct command_input *input)
@@ -277,7 +286,7 @@ static enum step say_address(struct client *client, const struct command_input *
 
 static enum step say_master(struct client *client, const struct command_input *input)
 {
-    if (!refuse_name(client, ARGUMENT(2)))
+    if (!refuse_master(client, ARGUMENT(2)))
         describe(client, members_of(client), members_of(client)->master, MASTER);
     return STEP_DONE;
 }
@@ -297,8 +306,9 @@ static enum step say_replicas(struct client *client, const struct command_input 
 {
     const struct member_lines *members = members_of(client);
 
-    return refuse_name(client, ARGUMENT(2)) ? STEP_DONE
-                                            : say_others(client, members, members->master, REPLICA);
+    return refuse_master(client, ARGUMENT(2))
+               ? STEP_DONE
+               : say_others(client, members, members->master, REPLICA);
 }
 
 static enum step say_sentinels(struct client *client, const struct command_input *input)
@@ -373,6 +383,8 @@ void session_put_members(struct client *client, const char *lines, uint64_t own_
     struct member_lines members;
 
     read_members(lines, own_id, &members);
+    if (client->clients->why_leaderless != NULL)
+        members.leader = members.master = -1;
     if (argument_is(name, "role")) {
         say_role(client, &members);
     } else if (argument_is(name, "sentinel")) {

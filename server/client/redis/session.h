@@ -13,6 +13,7 @@
 #include "server/client/list.h"
 #include "server/client/redis/commands.h"
 #include "server/client/redis/resp.h"
+#include "server/client/redis/retries.h"
 #include "server/client/redis/subscriptions.h"
 
 struct client;
@@ -64,6 +65,7 @@ struct session {
     uint32_t subscribed[SUBSCRIPTION_KINDS]; /* the number of each kind */
     struct list_link in_subscribers;         /* while it has subscriptions */
     struct client *client;
+    struct retries retries;
 
     const struct command_input *input;  /* the command that is handled now; NULL: none */
     const struct member_lines *members; /* while it is answered (sentinel.c) */

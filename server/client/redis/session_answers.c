@@ -73,7 +73,10 @@ void session_put_reply(struct client *client, const struct reply *reply)
         session_put_members(client, reply->text, reply->version);
         return;
     }
-    resp_print_refusal(reply, &printed);
+    const char *word = retries_choose_word(client, reply);
+    if (word == NULL)
+        return;
+    resp_print_refusal(word, reply, &printed);
     session_put(client, printed.head, printed.head_size);
 }
 

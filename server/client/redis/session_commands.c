@@ -127,6 +127,8 @@ enum step session_ping(struct client *client, const struct command_input *input)
 {
     if (input->count > 2)
         return refuse(client, "ERR wrong number of arguments for 'ping' command");
+    if (retries_refuse_ping(client))
+        return STEP_DONE;
     bool is_subscriber = session_is_subscriber(client->session); /* RESP 2: arrays are messages */
     if (is_subscriber && client->session->version == RESP_2) {
         session_say_array(client, 2);
@@ -211,6 +213,8 @@ static const char *authenticate(struct client *client, const struct kv_argument 
     if (verdict == PASSWORD_WRONG)
         session_note_denied(client, "auth", &(struct kv_argument){ (const uint8_t *)"AUTH", 4 },
                             user != NULL ? user : &fallback);
+    if (verdict == PASSWORD_UNREAD)
+        retries_on_tryagain(client);
     return errors[verdict];
 }
 

@@ -203,7 +203,8 @@ static void push(struct node *node, const struct haul *haul, const struct taken 
     if (!buffer_reserve(&lane->requests, taken->size))
         abort();
     buffer_add(&lane->requests, buffer_front(&haul->bytes) + taken->offset, taken->size);
-    client_set_holder(op->client, HOLDER_DEPOSED);
+    if (client_holder(op->client) != HOLDER_REFUSER)
+        client_set_holder(op->client, taken->size == 0 ? HOLDER_REFUSER : HOLDER_DEPOSED);
     node_lane_push(lane, &forwarded);
     if (taken->pos.index == 0)
         return;
@@ -243,7 +244,8 @@ void node_deposed_turn(struct node *node)
             node_settle_lane(node, lane);
         while (!node_lane_is_empty(lane) && !node_lane_is_doubted(lane)) {
             const struct node_forwarded *first = node_lane_at(lane, lane->first);
-            if (i == DEPOSED_TEXT || first->size == 0) {
+            if (i == DEPOSED_TEXT || client_holder(first->client) == HOLDER_REFUSER) {
+                client_expect_refusals(first->client);
                 node_refuse_first(node, lane);
                 continue;
             }

@@ -25,7 +25,8 @@ enum { DEPOSED_SCRIPTS, DEPOSED_REQUESTS, DEPOSED_TEXT, DEPOSED_COUNT };
  * some time too. */
 #define DEPOSED_ELECTIONS 2
 /* Copied requests of writes. Those beyond it, and those of the text protocol, are not copied: they are
- * refused if they never take effect. */
+ * refused if they never take effect. So are the other requests of their connections, whose answers would
+ * come out of order. */
 #define DEPOSED_BYTES_MAX (4u << 20)
 
 struct node_deposed {

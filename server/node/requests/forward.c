@@ -65,6 +65,7 @@ static void give_up(struct node *node, struct node_lane *lane, const char *why)
             continue;
         }
         node->counters.unavailable++;
+        client_expect_refusals(first.client);
         client_complete(first.client, first.noreply, &refusal);
     }
 }
@@ -354,6 +355,13 @@ uint64_t node_alone_deadline_ns(const struct node *node)
     return node->forward.alone_ns == 0 ? 0 : node->forward.alone_ns + patience_ns(node);
 }
 
+uint64_t node_alone_doubt_ns(const struct node *node)
+{
+    const uint64_t alone_ns = node->forward.alone_ns;
+
+    return alone_ns == 0 ? 0 : alone_ns + NODE_DOUBT_MS * NODE_NS_PER_MS;
+}
+
 enum client_verdict node_forward_request(struct node *node, struct client *client,
                                          const struct request *request)
 {
@@ -398,6 +406,7 @@ static void watch_leader(struct node *node)
         forward->alone_ns = 0;
     else if (forward->alone_ns == 0)
         forward->alone_ns = node->now_ns;
+    clients_set_leaderless(node->clients, node_lacks_leader(node));
 }
 
 /* When the lane may open its next stream; 0: it depends on another event. */
@@ -443,7 +452,7 @@ void node_forward_turn(struct node *node)
 uint64_t node_forward_deadline_ns(const struct node *node)
 {
     const struct node_forward *forward = &node->forward;
-    uint64_t deadline_ns = 0;
+    uint64_t deadline_ns = has_waited_long(node) ? 0 : node_alone_deadline_ns(node);
 
     for (int i = 0; i < LANE_COUNT; i++) {
         const struct node_lane *lane = &forward->lanes[i];

@@ -44,6 +44,8 @@ void node_forward_again(struct node *node, const struct node_forwarded *forwarde
  * is due; 0: there is a leader. */
 const char *node_lacks_leader(struct node *node);
 uint64_t node_alone_deadline_ns(const struct node *node);
+/* When there will have been no leader for NODE_DOUBT_MS; 0: there is one. */
+uint64_t node_alone_doubt_ns(const struct node *node);
 /* Asks the leader for an index (reads.h). node_on_index(), node_on_no_index() or
  * node_on_lost_index() follows. */
 void node_forward_question(struct node *node);

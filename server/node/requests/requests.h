@@ -19,6 +19,7 @@ enum node_holder {
     HOLDER_SCRIPTS,        /* scripts that ran here before the rest of the turn: scripts.c */
     HOLDER_LEADER_SCRIPTS, /* forwarded scripts, which have their own lane */
     HOLDER_DEPOSED,        /* this node led when it took them, and takes no more: deposed.c */
+    HOLDER_REFUSER,        /* the same, and it has not kept all of them */
 };
 
 /* The size of the answer to a read, for clients_owner.value_size. Never too small: it includes

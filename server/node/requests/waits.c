@@ -349,13 +349,13 @@ static void give_up_all(struct node *node, const char *why)
             give_up(node, waits->places[i], why);
 }
 
-/* Refuses the waits that have certainly taken nothing. The others go on, since the log will tell; but
- * not to a node that was removed. */
+/* Refuses the waits that have certainly taken nothing. The others go on for NODE_DOUBT_MS, since the
+ * log may tell; but not to a node that was removed. */
 static void do_without_leader(struct node *node, const char *why)
 {
     const struct node_waits *waits = &node->waits;
 
-    if (strcmp(node_membership(node), "removed") == 0)
+    if (node->now_ns >= node_alone_doubt_ns(node) || strcmp(node_membership(node), "removed") == 0)
         give_up_all(node, why);
     for (uint32_t i = 0; i < waits->capacity; i++) {
         struct wait *wait = waits->places[i];
@@ -566,6 +566,8 @@ uint64_t node_waits_deadline_ns(const struct node *node)
         sooner(&deadline_ns, waits->back_ns);
     if (alone_ns > node->now_ns) /* later, no wait is left that it ends */
         sooner(&deadline_ns, alone_ns);
+    else if (node_alone_doubt_ns(node) > node->now_ns)
+        sooner(&deadline_ns, node_alone_doubt_ns(node));
     return deadline_ns;
 }
 

@@ -22,10 +22,9 @@
  * comes back with its expiry. What BLMOVE has moved stays; and
  * what XREADGROUP has read is pending.
  *
- * Without a leader, a wait that one has known goes on, for any time.
- *
- * What remains unknown: a wait whose call a snapshot may cover, and one to whose end the leader says
- * nothing for NODE_DOUBT_MS. If an element comes after that, it is put back too. */
+ * What remains unknown: a wait whose call a snapshot may cover, one to whose end the leader says
+ * nothing for NODE_DOUBT_MS, and one that a leader has known, when there has been none for as long. If
+ * an element comes after that, it is put back too. */
 #pragma once
 
 #include <stdbool.h>

@@ -207,7 +207,9 @@ static void read_error(const struct element *element, struct text_reply *reply)
     } errors[] = {
         { "UNKNOWN ", TEXT_REPLY_TIMEOUT },
         { "CLUSTERDOWN ", TEXT_REPLY_UNAVAILABLE },
+        { "LOADING ", TEXT_REPLY_UNAVAILABLE },
         { "TRYAGAIN ", TEXT_REPLY_BUSY },
+        { "NOTDONE ", TEXT_REPLY_UNAVAILABLE },
         { "OOM ", TEXT_REPLY_NO_SPACE },
         { "EXECABORT ", TEXT_REPLY_REFUSED },
         { "ERR max number of clients", TEXT_REPLY_BUSY },
@@ -228,6 +230,9 @@ static void read_error(const struct element *element, struct text_reply *reply)
         if (element->line_size > strlen(errors[i].code) &&
             memcmp(element->line, errors[i].code, strlen(errors[i].code)) == 0) {
             reply->kind = errors[i].kind;
+            reply->invites_retry =
+                (reply->kind == TEXT_REPLY_UNAVAILABLE || reply->kind == TEXT_REPLY_BUSY) &&
+                strcmp(errors[i].code, "NOTDONE ") != 0;
             return;
         }
     if (element->line_size <= size || memcmp(element->line, version, size) != 0) {

@@ -12,7 +12,8 @@
  * reply nothing is known.
  *
  * Some clients speak RESP, always. Nobody tells them who leads: they stay with a node for as long as it answers,
- * and elsewhere they are like the others: requests and replies mean the same (resp_words.h).
+ * and elsewhere they are like the others: requests and replies mean the same (resp_words.h). After an error that makes
+ * libraries repeat a pipeline, they take each later write of the connection for refused (S17).
  *
  * Operations of one connection take effect in their order. The oracle sees to that: so each outcome names the
  * connection that it has come by.
@@ -90,6 +91,7 @@ struct connection {
     bool is_slow, speaks_garbage, is_cut, is_terse, is_loud;
     bool is_retired, is_shut;
     bool was_refused;    /* by its first reply: perhaps there were too many connections */
+    bool may_retry;      /* a reply has invited that */
     bool has_place;      /* among them: a request about keys was answered */
     bool had_last_word;  /* takes_last_word() */
     uint64_t hang_up_at; /* position; 0: not yet decided */
@@ -321,8 +323,8 @@ static void end_awaited(struct connection *connection)
     uint64_t handed = handed_over(connection);
     for (size_t i = 0; i < connection->awaited_count; i++) {
         const struct awaited *awaited = awaited_at(connection, i);
-        struct outcome outcome = { .type =
-                                       awaited->end > handed ? OUTCOME_REFUSED : OUTCOME_UNKNOWN };
+        const bool is_refused = awaited->end > handed || connection->may_retry;
+        struct outcome outcome = { .type = is_refused ? OUTCOME_REFUSED : OUTCOME_UNKNOWN };
         if (awaited->wanted == WANT_OUTCOME)
             sessions_on_outcome(connection->clients->sessions, awaited->op.number, &outcome, -1);
     }
@@ -716,6 +718,9 @@ static void on_op_reply(struct connection *connection, const struct text_reply *
     if (meaning == NULL || (meaning->asked >> op.type & 1) == 0)
         fail(connection, "S24", "%s is no answer to op %" PRIu64 ", a %s",
              text_reply_name(reply->kind), op.number, op_type_name(op.type));
+    if (connection->may_retry && (READS >> op.type & 1) == 0 && meaning->outcome != OUTCOME_REFUSED)
+        fail(connection, "S17",
+             "op %" PRIu64 " is not refused, after an error that invites a retry", op.number);
     struct outcome outcome = { .type = meaning->outcome,
                                .connection = net_connection(connection->end),
                                .is_text = !speaks_resp(connection) };
@@ -760,6 +765,7 @@ static void on_other_reply(struct connection *connection, const struct text_repl
         return;
     bool fits = (wanted == WANT_STATUS && reply->kind == TEXT_REPLY_END) ||
                 (wanted == WANT_PRODUCT && reply->kind == TEXT_REPLY_PRODUCT) ||
+                (wanted == WANT_PRODUCT && reply->invites_retry) ||
                 (wanted == WANT_SNAPSHOT && is_snapshot) || (wanted == WANT_ERROR && is_error) ||
                 is_busy;
     connection->was_refused |= is_busy;
@@ -824,6 +830,7 @@ static void parse_replies(struct connection *connection)
             on_op_reply(connection, &reply);
         else
             on_other_reply(connection, &reply);
+        connection->may_retry |= reply.invites_retry;
         buffer_take(&connection->in, reply.used);
     }
 }

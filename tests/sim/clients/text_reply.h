@@ -2,6 +2,7 @@
  * functions over bytes; they know no requests. */
 #pragma once
 
+#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 
@@ -35,6 +36,7 @@ struct text_reply {
     uint64_t number[3];
     const uint8_t *value; /* VALUE, META; within `bytes` */
     const char *why;
+    bool invites_retry; /* RESP: a library may send the whole pipeline again */
 };
 
 #define TEXT_REPLY_LINE_MAX 4096 /* a longer line is no reply */
