@@ -1,16 +1,17 @@
 /* The order of troubles that a seed stands for: what happens, how long it lasts, and how long the
  * cluster has peace before it. Pure numbers; trouble.c carries them out.
  *
- * Of four troubles in a row, one is of each kind, so that a short run meets all of them. */
+ * Of five troubles in a row, one is of each kind, so that a short run meets all of them. */
 #pragma once
 
 #include <stdint.h>
 
 enum plan_kind {
-    PLAN_KILL,    /* as a crash or a power failure */
-    PLAN_STOP,    /* as an upgrade: the node hands the leadership over */
-    PLAN_PAUSE,   /* as a virtual machine that is moved */
-    PLAN_CUT_OFF, /* as a switch that restarts */
+    PLAN_KILL,     /* as a crash or a power failure */
+    PLAN_STOP,     /* as an upgrade: the node hands the leadership over */
+    PLAN_PAUSE,    /* as a virtual machine that is moved */
+    PLAN_CUT_OFF,  /* as a switch that restarts */
+    PLAN_LONG_CUT, /* as a cable that is pulled: the node sends its clients elsewhere */
     PLAN_KINDS
 };
 
@@ -22,6 +23,10 @@ enum plan_kind {
  * (300). */
 #define PLAN_LENGTH_MIN 100
 #define PLAN_LENGTH_MAX 200
+/* A long cut lasts longer by both of these: until the leader has stepped down, refuses requests, and
+ * has given up the writes that are in doubt (NODE_DOUBT_MS). */
+#define PLAN_LONG_LENGTH 400
+#define PLAN_LONG_MS 5000
 
 struct plan {
     uint64_t random;

@@ -84,7 +84,10 @@ static void complain(struct trouble *trouble, const struct child *child)
 
 static uint32_t length_ms(const struct trouble *trouble)
 {
-    return (uint32_t)((uint64_t)trouble->step.length * trouble->election_ms_max / 100);
+    const bool is_long = trouble->step.kind == PLAN_LONG_CUT;
+    const uint64_t length = trouble->step.length + (is_long ? PLAN_LONG_LENGTH : 0);
+
+    return (uint32_t)(length * trouble->election_ms_max / 100) + (is_long ? PLAN_LONG_MS : 0);
 }
 
 /* A process that ends comes back by itself, and is ready then. It has not crashed, so it comes back
@@ -128,7 +131,7 @@ static void strike(struct trouble *trouble, struct child *child, uint64_t now_ms
 
 static bool has_length(const struct trouble *trouble)
 {
-    return trouble->step.kind == PLAN_PAUSE || trouble->step.kind == PLAN_CUT_OFF;
+    return trouble->step.kind != PLAN_KILL && trouble->step.kind != PLAN_STOP;
 }
 
 static bool is_over(const struct trouble *trouble, uint64_t now_ms)

@@ -3,7 +3,7 @@
  *
  * There is one trouble at a time. The next one waits until each node serves and has all entries; so
  * a majority lives on at any time, and clients see no more than a pause, or lose the connection to
- * the node that ends.
+ * a node that ends or is cut off for long.
  *
  * The node does nothing special, except that it cuts itself off when this spawner asks for it: that
  * needs no privileges, and no link is touched but those between the nodes (os_signal_create()). */

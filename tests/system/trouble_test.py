@@ -14,8 +14,9 @@ from resp import Resp
 
 PAGE = pathlib.Path(__file__).parents[2] / "docs" / "trouble.md"
 # Their first troubles come soon, and are these.
-ALL_KINDS = 304, ["is cut off from the other nodes", "is paused", "hands the leadership over and restarts", "is killed"]
-FIRST_A_PAUSE = 106
+SHORT_KINDS = 14446, ["is cut off from the other nodes", "is paused", "hands the leadership over and restarts", "is killed"]
+FIRST_A_PAUSE = 58
+FIRST_A_LONG_CUT = 206
 PROGRAM_SECONDS = 5
 
 
@@ -100,7 +101,7 @@ class Program:
 
 def clients_see_pauses(build):
     """Only those of a node that ends lose their connection, and all count exactly."""
-    seed, kinds = ALL_KINDS
+    seed, kinds = SHORT_KINDS
     python = python_with_redis()
     with Troubled(build, seed, 5, ElectionMaxMs=1000) as troubled:
         program = python and Program(troubled.cluster, python)
@@ -123,6 +124,18 @@ def clients_see_pauses(build):
         troubled.stop()
 
 
+def a_long_cut_sends_clients_elsewhere(build):
+    with Troubled(build, FIRST_A_LONG_CUT) as troubled:
+        id, ms = map(int, eventually("a node is cut off", lambda: troubled.find(
+            r"trouble 1: node (\d), the leader, is cut off from the other nodes for (\d+) ms"), 30)[0].groups())
+        check(ms > 6000, f"it lasts until writes in doubt are given up: {ms} ms")
+        with Resp(troubled.cluster.nodes[id].client_port, patience(10)) as client:
+            answer = client.ask("GET", "k")
+            check(answer.startswith(b"-CLUSTERDOWN"), f"its clients are refused: {answer!r}")
+            eventually("and lose the connection", client.at_end)
+        troubled.stop()
+
+
 def a_paused_node_stops_at_once(build):
     with Troubled(build, FIRST_A_PAUSE, ElectionMaxMs=6000) as troubled:
         eventually("a node is paused", lambda: troubled.find("trouble 1: .* is paused"), 30)
@@ -137,4 +150,5 @@ def too_few_nodes_are_refused(build):
         check(result.returncode == 2 and "--trouble needs 3 nodes or more" in result.stderr, f"that is refused: {result}")
 
 
-run(clients_see_pauses, a_paused_node_stops_at_once, too_few_nodes_are_refused, seconds=60)
+run(clients_see_pauses, a_long_cut_sends_clients_elsewhere, a_paused_node_stops_at_once, too_few_nodes_are_refused,
+    seconds=60)

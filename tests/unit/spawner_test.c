@@ -75,7 +75,7 @@ START_TEST(a_seed_repeats_its_troubles_and_another_has_others)
 }
 END_TEST
 
-START_TEST(four_troubles_are_one_of_each_kind)
+START_TEST(five_troubles_are_one_of_each_kind)
 {
     struct plan_step steps[STEPS];
 
@@ -306,7 +306,7 @@ int main(void)
 
     tcase_add_loop_test(parts, a_crash_loop_slows_down_and_a_long_life_forgets_it, 0, COUNT(waits));
     tcase_add_loop_test(parts, a_seed_repeats_its_troubles_and_another_has_others, 0, 100);
-    tcase_add_loop_test(parts, four_troubles_are_one_of_each_kind, 0, 100);
+    tcase_add_loop_test(parts, five_troubles_are_one_of_each_kind, 0, 100);
     tcase_add_loop_test(parts, every_line_gets_the_id_before_it, 0, COUNT(lines_rows));
     tcase_add_loop_test(parts, a_long_line_goes_out_in_marked_pieces, 0, 4);
     tcase_add_loop_test(parts, a_good_line_is_understood, 0, COUNT(good));
