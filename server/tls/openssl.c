@@ -241,7 +241,8 @@ bool engine_is_untrusted(long result)
            result == X509_V_ERR_DEPTH_ZERO_SELF_SIGNED_CERT ||
            result == X509_V_ERR_UNABLE_TO_GET_ISSUER_CERT ||
            result == X509_V_ERR_UNABLE_TO_GET_ISSUER_CERT_LOCALLY ||
-           result == X509_V_ERR_UNABLE_TO_VERIFY_LEAF_SIGNATURE;
+           result == X509_V_ERR_UNABLE_TO_VERIFY_LEAF_SIGNATURE ||
+           result == X509_V_ERR_AKID_SKID_MISMATCH; /* OpenSSL 3.0.0, for a root's namesake */
 }
 
 static const char *judge_certificate(const struct engine *engine)
