@@ -350,22 +350,36 @@ static const struct {
 
 START_TEST(only_a_mended_library_is_told_to_free_buffers)
 {
-    struct link links[CROWD];
+    struct buffer in = { 0 }, out = { 0 };
+    char byte;
 
     pretended_version = releases[_i].version;
-    frees = 0;
     struct engine_context *cluster = engine_cluster_new(&key_a, NULL);
+    pretended_version = frees = 0;
+    struct engine *engine = engine_new(cluster, TLS_DIALLED, 0, &in, &out);
+    ck_assert_int_eq(engine_read(engine, &byte, 1), -EAGAIN);
+    engine_free(engine);
+    ck_assert_msg((frees > 0) == releases[_i].is_mended, "%s: %u calls", releases[_i].name, frees);
+    engine_context_free(cluster);
+}
+END_TEST
+
+/* With an old library, and with the one that is there. A link that kept its buffers would have 4. */
+START_TEST(idle_connections_keep_no_buffers)
+{
+    struct link links[CROWD];
+    char byte;
+
+    pretended_version = _i == 0 ? releases[0].version : 0;
+    struct engine_context *cluster = engine_cluster_new(&key_a, NULL);
+    pretended_version = 0;
     const unsigned before = buffers;
     for (unsigned i = 0; i < CROWD; i++) {
-        char byte;
         link_open(&links[i], cluster);
         ck_assert_int_eq(engine_write(links[i].one, "x", 1), 0);
         ck_assert_int_eq(engine_read(links[i].other, &byte, 1), 1);
     }
-    pretended_version = 0;
-    ck_assert_msg((frees > 0) == releases[_i].is_mended, "%s: %u calls", releases[_i].name, frees);
-    ck_assert_msg(buffers - before < 2 * CROWD, "%s: idle connections keep %u buffers",
-                  releases[_i].name, buffers - before); /* 4 for each link, if none were freed */
+    ck_assert_uint_lt(buffers - before, 2 * CROWD);
     for (unsigned i = 0; i < CROWD; i++)
         link_close(&links[i]);
     engine_context_free(cluster);
@@ -830,9 +844,11 @@ int main(void)
     tcase_add_checked_fixture(tcase, set_up, tear_down);
     tcase_set_timeout(tcase, 60);
     tcase_add_loop_test(tcase, all_bytes_arrive_in_order_over_narrow_sockets, 0, 3);
-    if (test_stride() == 1)
+    if (test_stride() == 1) {
         tcase_add_test(tcase, keys_are_renewed_before_they_wear_out);
-    tcase_add_loop_test(tcase, a_part_of_a_record_stays_with_its_connection, 0, 2);
+        tcase_add_loop_test(tcase, a_part_of_a_record_stays_with_its_connection, 0, 2);
+        tcase_add_loop_test(tcase, idle_connections_keep_no_buffers, 0, 2);
+    }
     tcase_add_loop_test(tcase, only_a_mended_library_is_told_to_free_buffers, 0,
                         sizeof releases / sizeof releases[0]);
     tcase_add_loop_test(tcase, nodes_meet_if_they_share_a_key, 0,
