@@ -30,7 +30,7 @@
  *     storage_members    an n-th of the random lives
  *     storage_snapshot   every n-th flipped byte
  *     storage_verify     every n-th of the flipped bytes
- *     tls                an n-th of the bytes; keys are not renewed
+ *     tls                an n-th of the bytes; keys are not renewed, and no crowd connects
  *
  * CK_TIMEOUT_MULTIPLIER, which libcheck puts on its own deadlines, goes on a test's deadlines too:
  * what never comes is found later, and what comes is awaited. */
