@@ -6,6 +6,7 @@
  *
  * A collection gets its time to live when it is whole. If it expired before, the rest of its lines
  * would make it anew, without one. */
+#include <assert.h>
 #include <errno.h>
 #include <inttypes.h>
 #include <stdio.h>
@@ -33,6 +34,9 @@ struct import {
     struct line_reader reader;
     struct buffer batch;
     int batch_requests, batch_keys;
+    /* Of each request in the batch. It is sent when it is full, and a line adds up to four. */
+    unsigned long lines[BATCH_REQUESTS + 4];
+    unsigned long last_line;  /* that has added requests */
     bool has_streams;         /* the batch has */
     struct buffer collection; /* the key of that of the last line; empty: there is none */
     uint64_t pushed;          /* elements that the lines of this list have added */
@@ -47,13 +51,18 @@ struct import {
     uint64_t end_keys; /* the number of keys that the last lines state */
 };
 
-static int refuse_line(const struct import *import, const char *reason)
+/* Nothing of the batch is stored, because of this line. */
+static int say_stored(const struct import *import, int code, unsigned long line, const char *reason)
 {
     if (import->first_line == 1)
-        return cli_say(CLI_MISUSED, "%s, line %lu: %s. Nothing is stored", import->name,
-                       import->reader.number, reason);
-    return cli_say(CLI_MISUSED, "%s, line %lu: %s. All lines up to %lu are stored", import->name,
-                   import->reader.number, reason, import->first_line - 1);
+        return cli_say(code, "%s, line %lu: %s. Nothing is stored", import->name, line, reason);
+    return cli_say(code, "%s, line %lu: %s. All lines up to %lu are stored", import->name, line,
+                   reason, import->first_line - 1);
+}
+
+static int refuse_line(const struct import *import, const char *reason)
+{
+    return say_stored(import, CLI_MISUSED, import->reader.number, reason);
 }
 
 /* -- Reading a line ---------------------------------------------------------------------------- */
@@ -81,8 +90,9 @@ static void take_comment(struct import *import)
 
 static void put_request(struct import *import, int count, const struct store_word *words)
 {
+    assert((size_t)import->batch_requests < sizeof import->lines / sizeof import->lines[0]);
     store_put(&import->batch, count, words);
-    import->batch_requests++;
+    import->lines[import->batch_requests++] = import->last_line;
 }
 
 static void put_expiry(struct import *import, uint64_t ms)
@@ -176,6 +186,7 @@ static int add_command(struct import *import, int count, char **texts, struct st
 {
     int code = read_words(import, count, texts, words);
 
+    import->last_line = import->reader.number;
     if (code == 0)
         put_request(import, count, words);
     import->has_streams = true;
@@ -204,6 +215,7 @@ static int add_line(struct import *import, const struct arguments *arguments,
         code = end_collection(import);
     if (code != 0)
         return code;
+    import->last_line = import->reader.number;
     if (is_set) {
         words[3] = (struct store_word)STORE_TEXT("PX");
         words[4] = (struct store_word){ text, (size_t)snprintf(text, sizeof text, "%" PRIu64, ms) };
@@ -292,68 +304,129 @@ static bool was_done(const struct store_answer *error)
     return false;
 }
 
-/* Reads so many answers, with all that is in them. False: `error` is one that was an error, or
- * STORE_NOTHING. */
-static bool take_answers(struct store *store, int64_t count, bool is_again,
-                         struct store_answer *error)
+/* How far a batch has come. */
+struct attempt {
+    bool is_again;
+    struct store_answer error; /* why it has stopped; STORE_NOTHING: there is no answer */
+    int refused;               /* the request that this is about; -1: none */
+    bool is_discarded;         /* it was a transaction, and nothing of it is carried out */
+};
+
+static bool take_piece(const struct import *import, struct attempt *attempt)
 {
-    for (; count > 0; count--) {
-        if (!store_answer(store, error)) {
-            *error = (struct store_answer){ .type = STORE_NOTHING };
-            return false;
+    struct store_answer *piece = &attempt->error;
+
+    if (!store_answer(store_of(import->cli), piece))
+        *piece = (struct store_answer){ .type = STORE_NOTHING };
+    else if (piece->type != STORE_ERROR ||
+             (import->has_streams && attempt->is_again && was_done(piece)))
+        return true;
+    return false;
+}
+
+/* Reads the answers from that to request `first` on, with all that is in them, until one fails. */
+static bool take_answers(const struct import *import, int first, struct attempt *attempt)
+{
+    for (int i = first; i < import->batch_requests; i++) {
+        for (int64_t left = 1; left > 0; left--) {
+            if (!take_piece(import, attempt)) {
+                attempt->refused = attempt->error.type == STORE_ERROR ? i : -1;
+                return false;
+            }
+            left += attempt->error.type == STORE_ARRAY ? attempt->error.number : 0;
         }
-        if (error->type == STORE_ERROR && !(is_again && was_done(error)))
-            return false;
-        count += error->type == STORE_ARRAY ? error->number : 0;
     }
     return true;
 }
 
 /* Sends the batch. Returns whether all of it was carried out. */
-static bool try_batch(const struct import *import, bool is_again, struct store_answer *error)
+static bool try_batch(const struct import *import, struct attempt *attempt)
 {
     struct store *store = store_of(import->cli);
-    const bool has_streams = import->has_streams;
 
-    if (has_streams)
-        store_ask(store, 1, (struct store_word[]){ STORE_TEXT("MULTI") });
+    attempt->refused = -1;
+    attempt->is_discarded = false;
+    if (!import->has_streams) {
+        store_send(store, &import->batch);
+        return take_answers(import, 0, attempt);
+    }
+    store_ask(store, 1, (struct store_word[]){ STORE_TEXT("MULTI") });
     store_send(store, &import->batch);
-    if (has_streams)
-        store_ask(store, 1, (struct store_word[]){ STORE_TEXT("EXEC") });
-    return take_answers(store, import->batch_requests + 2 * has_streams, has_streams && is_again,
-                        error);
+    store_ask(store, 1, (struct store_word[]){ STORE_TEXT("EXEC") });
+    if (!take_piece(import, attempt))
+        return false;
+    attempt->is_discarded = !take_answers(import, 0, attempt); /* QUEUED */
+    return !attempt->is_discarded && take_piece(import, attempt) &&
+           take_answers(import, 0, attempt);
+}
+
+/* Says which line was refused, if any, and what is stored. The requests after a refused one are
+ * carried out all the same. */
+static int say_stopped(const struct import *import, struct attempt *attempt, int code)
+{
+    const unsigned long before = import->first_line - 1;
+
+    if (attempt->refused < 0)
+        return cli_say(code, "%s: stopped after line %lu. Lines up to %lu may be stored too",
+                       import->name, before, import->last_line);
+    const unsigned long line = import->lines[attempt->refused];
+    if (attempt->is_discarded && attempt->is_again)
+        return cli_say(code, "%s, line %lu: it is refused. Lines from %lu on may be missing",
+                       import->name, line, import->first_line);
+    if (attempt->is_discarded)
+        return say_stored(import, code, line, "it is refused");
+    if (take_answers(import, attempt->refused + 1, attempt))
+        return cli_say(code, "%s, line %lu: it is refused. All other lines up to %lu are stored",
+                       import->name, line, import->last_line);
+    return cli_say(
+        code,
+        "%s, line %lu: it is refused. All lines before it are stored, and perhaps others up "
+        "to %lu",
+        import->name, line, import->last_line);
+}
+
+/* Tries it until it is carried out, or refused for good. */
+static int store_batch(struct import *import)
+{
+    struct cli *cli = import->cli;
+    struct store *store = store_of(cli);
+    const uint64_t began_ns = os_now_ns(cli->os);
+    int code = 0;
+
+    for (struct attempt attempt = { .refused = -1 }; code == 0; attempt.is_again = true) {
+        const uint64_t sent_ns = os_now_ns(cli->os);
+        code = store_open(store);
+        if (code != 0 && !attempt.is_again)
+            return cli_say(code, "%s: stopped after line %lu", import->name,
+                           import->first_line - 1);
+        if (code != 0)
+            return say_stopped(import, &(struct attempt){ .refused = -1 }, code);
+        if (try_batch(import, &attempt)) {
+            import->keys += (uint64_t)import->batch_keys;
+            pace_rest(&import->pace, os_now_ns(cli->os) - sent_ns);
+            return 0;
+        }
+        const bool is_error = attempt.error.type == STORE_ERROR;
+        const bool may_pass = !is_error || store_may_pass(&attempt.error);
+        if (may_pass)
+            attempt.refused = -1; /* no line is to blame */
+        if (!may_pass || os_now_ns(cli->os) - began_ns > PATIENCE_NS)
+            code = say_stopped(import, &attempt,
+                               is_error ? store_refused(store, &attempt.error)
+                                        : cli_say(CLI_NOT_DONE, "the nodes do not answer"));
+        store_leave(store);
+        pace_retry();
+    }
+    return code;
 }
 
 static int send_batch(struct import *import)
 {
-    struct cli *cli = import->cli;
-    struct store *store = store_of(cli);
-    uint64_t began_ns = os_now_ns(cli->os);
-    struct store_answer error;
-    bool is_again = false;
-    int code = 0;
-
     if (import->ttl_ms > 0)
         put_expiry(import, import->ttl_ms + UNFINISHED_MS);
-    for (; import->batch_requests > 0 && code == 0; is_again = true) {
-        uint64_t sent_ns = os_now_ns(cli->os);
-        code = store_open(store);
-        if (code != 0)
-            break;
-        if (try_batch(import, is_again, &error)) {
-            import->keys += (uint64_t)import->batch_keys;
-            pace_rest(&import->pace, os_now_ns(cli->os) - sent_ns);
-            break;
-        }
-        bool may_pass = error.type != STORE_ERROR || store_may_pass(&error);
-        if (!may_pass || os_now_ns(cli->os) - began_ns > PATIENCE_NS)
-            code = error.type == STORE_ERROR ? store_refused(store, &error)
-                                             : cli_say(CLI_NOT_DONE, "the nodes do not answer");
-        store_leave(store);
-        pace_retry();
-    }
+    int code = import->batch_requests > 0 ? store_batch(import) : 0;
     if (code != 0)
-        return cli_say(code, "%s: stopped after line %lu", import->name, import->first_line - 1);
+        return code;
     buffer_take(&import->batch, import->batch.size);
     import->batch_requests = import->batch_keys = 0;
     import->has_streams = false;

@@ -125,6 +125,23 @@ def lines_are_commands(build):
             check(b"unknown" not in seen, f"tab knows the commands: {seen}")
 
 
+def an_import_says_what_it_has_stored(build):
+    with Cluster(build, 1) as cluster:
+        cluster.start()
+        for lines, said, stored, missing in [
+                (["set a 1", "xadd s 1-0 f v", "xclaim s nogroup c 0 1-0", "set b 1"],
+                 "line 3: it is refused. All other lines up to 4 are stored", "ab", ""),
+                (["set c 1", "xadd t 1-0 f v", "xsetid t", "set d 1"], "line 3: it is refused. Nothing is stored", "", "cd"),
+                (["set e 1", "zadd z nan m", "set f 1", "zadd z nan n"],
+                 "line 2: it is refused. All lines before it are stored, and perhaps others up to 4", "e", ""),
+                (["set g 1"] * 1500 + ["zadd z nan m", "set h 1", "# end"],
+                 "line 1501: it is refused. All other lines up to 1502 are stored", "gh", "")]:
+            done = call(cluster, "import", input="\n".join(lines).encode())
+            check(done.returncode == 1 and said in done.stderr.decode(), f"a line that a node refuses is named: {done.stderr}")
+            check([call(cluster, "get", key).returncode for key in stored + missing] == [0] * len(stored) + [1] * len(missing),
+                  f"and what is said to be stored is so: {said}")
+
+
 def what_is_cut_off_stays_out(build):
     with Cluster(build, 1) as cluster:
         cluster.start()
@@ -562,4 +579,4 @@ run(any_bytes_go_in_and_out, keys_go_through_other_programs, exit_codes_tell_wha
     a_strange_node_does_no_harm, what_is_wrong_stands_over_the_progress, collections_are_carried_too, streams_are_carried_whole,
     a_collection_expires_whole, no_request_of_an_export_keeps_a_node_for_long,
         what_changes_is_exported_as_of_one_moment,
-    an_import_makes_the_same_store, seconds=120)
+    an_import_makes_the_same_store, an_import_says_what_it_has_stored, seconds=120)
