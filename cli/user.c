@@ -20,6 +20,7 @@
 struct change {
     struct buffer words; /* the name and the rules, one after the other (words.h) */
     int count;
+    size_t size;  /* of the call that a node makes of them */
     bool is_last; /* of several */
     unsigned long line;
 };
@@ -31,6 +32,7 @@ static const char *add_name(struct change *change, const char *name)
     if (why == NULL)
         words_add(&change->words, name, strlen(name));
     change->count = why == NULL;
+    change->size = kv_argument_size(strlen(name));
     return why;
 }
 
@@ -44,6 +46,9 @@ static const char *add_rule(struct change *change, const char *rule)
         return why;
     if (change->count == KV_USER_WORDS_MAX)
         return "these are more than 255 rules at once";
+    change->size += kv_argument_size(strlen(text));
+    if (change->size > KV_USER_RIGHTS_MAX)
+        return "these are more than 16384 bytes of rules at once";
     words_add(&change->words, text, strlen(text));
     change->count++;
     return NULL;
@@ -103,9 +108,10 @@ static int add_typed(const struct cli *cli, struct change *change)
     return 0;
 }
 
-/* Adds a rule with a new password, and writes that: 64 letters and digits after the '>'. */
-static void draw_password(const struct cli *cli, struct change *change,
-                          char rule[static 2 * PASSWORD_BYTES + 2])
+/* Adds a rule with a new password, and writes that: 64 letters and digits after the '>'. Returns
+ * like add_rule(). */
+static const char *draw_password(const struct cli *cli, struct change *change,
+                                 char rule[static 2 * PASSWORD_BYTES + 2])
 {
     uint8_t bytes[PASSWORD_BYTES];
 
@@ -113,7 +119,7 @@ static void draw_password(const struct cli *cli, struct change *change,
     rule[0] = '>';
     for (size_t i = 0; i < sizeof bytes; i++)
         (void)snprintf(rule + 1 + 2 * i, 3, "%02x", bytes[i]);
-    (void)add_rule(change, rule); /* cannot fail: it is one */
+    return add_rule(change, rule);
 }
 
 static void print_password(const struct cli *cli, const char *rule)
@@ -136,8 +142,9 @@ static int change_user(struct cli *cli, const char *first, bool draws)
         (void)add_rule(&change, first);
     if (code == 0)
         code = add_typed(cli, &change);
-    if (code == 0 && draws) /* the last rule, so that none before it takes the password away */
-        draw_password(cli, &change, password);
+    /* It is the last rule, so that none before it takes the password away. */
+    if (code == 0 && draws && (why = draw_password(cli, &change, password)) != NULL)
+        code = cli_say(CLI_MISUSED, "%s", why);
     if (code == 0)
         code = send_change(cli, &change);
     if (code == 0 && draws)
@@ -213,11 +220,40 @@ struct user_import {
     struct line_reader reader;
     struct change *changes;
     size_t count;
+    char why[512]; /* the last rule is wrong */
 };
 
 static int refuse_line(const struct user_import *import, unsigned long line, const char *why)
 {
     return cli_say(CLI_MISUSED, "%s, line %lu: %s. No user is changed", import->name, line, why);
+}
+
+/* What the store makes of the rules of a line so far. */
+struct outcome {
+    uint8_t rights[KV_USER_RIGHTS_MAX + sizeof KV_DEFAULT_RIGHTS];
+    uint32_t size;
+};
+
+/* Returns why a node or its store would refuse the rule after those before it; or NULL. */
+static const char *try_rule(struct change *change, struct outcome *outcome, const char *rule)
+{
+    size_t at = change->words.size;
+    const char *why = add_rule(change, rule);
+
+    if (why != NULL || at == change->words.size)
+        return why;
+    const struct store_word added = words_next(buffer_front(&change->words), &at);
+    why = kv_change_rights(outcome->rights, &outcome->size,
+                           &(struct kv_argument){ added.bytes, (uint32_t)added.size });
+    return why == NULL ? NULL : strchr(why, ':') + 2;
+}
+
+/* A password is not repeated. */
+static const char *explain(struct user_import *import, const char *rule, const char *why)
+{
+    (void)snprintf(import->why, sizeof import->why, "'%.*s': %s",
+                   *rule == '>' || *rule == '<' ? 1 : 100, rule, why);
+    return import->why;
 }
 
 /* A line of Redis's: "user NAME RULE...". It says all of the user. */
@@ -238,8 +274,13 @@ static const char *read_line(struct user_import *import, char *line)
     struct change *change = &import->changes[import->count++];
     *change = (struct change){ .line = import->reader.number };
     const char *why = add_name(change, name);
-    for (word = "reset"; why == NULL && word != NULL; word = strtok_r(NULL, spaces, &rest))
-        why = add_rule(change, word);
+    struct outcome outcome;
+    outcome.size = 0;
+    for (word = "reset"; why == NULL && word != NULL; word = strtok_r(NULL, spaces, &rest)) {
+        why = try_rule(change, &outcome, word);
+        if (why != NULL)
+            return explain(import, word, why);
+    }
     return why;
 }
 

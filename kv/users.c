@@ -127,6 +127,19 @@ static uint32_t change(uint8_t *rights, uint32_t size, const struct kv_argument 
     return kept;
 }
 
+const char *kv_change_rights(uint8_t *rights, uint32_t *size, const struct kv_argument *word)
+{
+    if (is_word(word, "reset")) {
+        *size = TEXT(NEW_USER).size;
+        memcpy(rights, NEW_USER, *size);
+        return NULL;
+    }
+    const char *refusal = why_void(rights, *size, word);
+    if (refusal == NULL)
+        *size = change(rights, *size, word);
+    return refusal;
+}
+
 /* -- Calls ------------------------------------------------------------------------------------- */
 
 static void tell_change(const struct kv *kv)
@@ -161,16 +174,8 @@ void job_set_user(struct kv *kv, const struct job *job)
     uint32_t size = before.size;
     const char *refusal = NULL;
     memcpy(rights, before.bytes, size);
-    while (refusal == NULL && kv_call_next(job->call, &offset, &word)) {
-        if (is_word(&word, "reset")) {
-            const struct kv_argument none = TEXT(NEW_USER);
-            memcpy(rights, none.bytes, none.size);
-            size = none.size;
-            continue;
-        }
-        refusal = why_void(rights, size, &word);
-        size = refusal == NULL ? change(rights, size, &word) : size;
-    }
+    while (refusal == NULL && kv_call_next(job->call, &offset, &word))
+        refusal = kv_change_rights(rights, &size, &word);
     if (refusal == NULL && size > KV_USER_RIGHTS_MAX)
         refusal = "ERR a user has at most 16384 bytes of rules";
     if (refusal != NULL) {

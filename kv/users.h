@@ -24,6 +24,11 @@
 #define KV_USER_WORDS_MAX 256u    /* in a change */
 #define KV_USER_HASH_SIZE 65u     /* a word with a hash */
 
+/* Changes the `*size` bytes of a user's words by one more, as SET_USER does. `rights` has room for
+ * the word and a space, and for KV_DEFAULT_RIGHTS. Returns NULL, or why the word is refused: "ERR
+ * Error in ACL SETUSER: …". */
+const char *kv_change_rights(uint8_t *rights, uint32_t *size, const struct kv_argument *word);
+
 struct kv_user {
     struct kv_argument name, rights;
     uint64_t version; /* another one after each change of any user */
