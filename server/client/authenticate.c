@@ -27,6 +27,9 @@
 #define WAITS_NS 3200000000u   /* largest delay; `raftkv` waits longer */
 #define MINUTE_NS 60000000000u /* an address is logged once in this time, and forgotten after it */
 
+static const struct kv_argument default_name = { (const uint8_t *)KV_DEFAULT_USER,
+                                                 sizeof KV_DEFAULT_USER - 1 };
+
 /* -- Addresses --------------------------------------------------------------------------------- */
 
 void client_cut_host(const char *from, char host[PASSWORD_HOST_MAX])
@@ -187,8 +190,7 @@ struct login {
 static bool accept(const struct clients *clients, const struct kv_argument *user,
                    const struct kv_argument *password, struct login *login)
 {
-    const bool is_default = user == NULL || (user->size == strlen(KV_DEFAULT_USER) &&
-                                             memcmp(user->bytes, KV_DEFAULT_USER, user->size) == 0);
+    const bool is_default = rights_is_default(user);
     const struct rights *rights =
         is_default ? clients->users.fallback : users_find(&clients->users, user);
 
@@ -240,7 +242,9 @@ enum password_verdict client_authenticate(struct client *client, const struct kv
     char name[CLIENT_NAME_MAX];
     struct login login;
 
-    if (user == NULL && clients_are_open(client->clients)) {
+    if (user == NULL)
+        user = &default_name;
+    if (rights_is_default(user) && clients_are_open(client->clients)) {
         client_begin_as_default(client);
         return PASSWORD_RIGHT;
     }
@@ -248,6 +252,9 @@ enum password_verdict client_authenticate(struct client *client, const struct kv
         judge(client->clients, client_name(client, name), user, password, &login);
     if (login.answer_ns != 0)
         delay(client, login.answer_ns);
+    if (verdict == PASSWORD_WRONG)
+        session_note_denied(client, "auth", &(struct kv_argument){ (const uint8_t *)"AUTH", 4 },
+                            user);
     if (verdict == PASSWORD_RIGHT) { /* after a wrong one, it stays logged in if it was */
         client->rights = login.rights;
         client->proof = login.proof;
@@ -274,8 +281,8 @@ enum clients_admission clients_admit(struct clients *clients, struct clients_vis
         return CLIENTS_ADMITTED;
     if (visitor->password == NULL)
         return CLIENTS_ASKED;
-    if (user != NULL && users_find(&clients->users, user) == NULL)
-        user = NULL;
+    if (user == NULL || users_find(&clients->users, user) == NULL)
+        user = &default_name;
     const enum password_verdict verdict =
         judge(clients, visitor->from, user, visitor->password, &login);
     visitor->answer_ns = login.answer_ns;

@@ -168,11 +168,13 @@ static enum users_need need_of(const struct client *client, const struct request
 static enum step offer(struct client *client, struct request *request)
 {
     const bool is_text = client->session == NULL && !client_is_stream(client);
-    const char *why =
-        is_text && client->rights != NULL ? rights_check_text(client->rights, request) : NULL;
+    struct kv_argument denied;
+    const char *why = is_text ? rights_check_text(client->rights, request, &denied) : NULL;
     struct reply refusal = { .type = REPLY_ERROR, .error = REPLY_REFUSED, .text = why };
     enum step step;
 
+    if (why != NULL && input_may_answer(client))
+        session_note_denied(client, rights_reason(why), &denied, NULL);
     if (why != NULL || !retries_allow(client, request, &refusal))
         return refuse(client, request, &refusal);
     if (!client_await_users(client, need_of(client, request), &step))

@@ -30,7 +30,7 @@ const struct trouble troubles[] = {
       NULL },
     { "silent password", "no-majority", "The nodes want a password, or another one",
       "Give a file that has it: --password-file FILE. Unless it is that of the default user, add "
-      "--user NAME",
+      "--user NAME, of a user with +info",
       NULL },
     { "silent tls\nrenew yes", "no-majority", "{fault}", RENEW },
     { "silent tls", "no-majority", "{fault}", "{remedy}", NULL },
@@ -130,7 +130,7 @@ const struct trouble troubles[] = {
       "Mend the name server, or /etc/hosts", "getent hosts {host}" },
     { "contact no password", "password", "Node {node} wants a password, or another one",
       "Give a file that has it: --password-file FILE. Unless it is that of the default user, add "
-      "--user NAME",
+      "--user NAME, of a user with +info",
       NULL },
     { "contact no TLS\nrenew yes", "tls", "{fault}", RENEW },
     { "contact no TLS", "tls", "{fault}", "{remedy}", NULL },

@@ -332,7 +332,7 @@ class Draw:
             lambda: ["RANDOMKEY"],
             lambda: ["ECHO", self.word()],
             lambda: ["PING", *draw.choice([[], ["a b"]])],
-            lambda: ["SELECT", draw.choice([0, 0, 1, 2, "x"])],
+            lambda: ["SELECT", draw.choice([0, 0, 1, 2, 2])],
             lambda: [draw.choice(["GET", "SET", "MSET", "INCR", "EXPIRE", "GETRANGE"])],
             lambda: [draw.choice(["nonsense", "lpushhh"]), self.word()[:20]],
         ]

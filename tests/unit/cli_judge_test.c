@@ -281,7 +281,8 @@ static const struct {
       { { "0 1 2", SURVEY_DENIED, NULL, 0 }, { "3 4", SURVEY_REFUSED, NULL, 0 } },
       JUDGE_NO_MAJORITY,
       "no-majority -: The nodes want a password, or another one. | Give a file that has it: "
-      "--password-file FILE. Unless it is that of the default user, add --user NAME |  | \n" },
+      "--password-file FILE. Unless it is that of the default user, add --user NAME, of a user "
+      "with +info |  | \n" },
     { "one node does not speak TLS yet",
       { { "2", SURVEY_NO_TLS, "m2:9002 does not speak TLS yet/add a certificate", 0 } },
       JUDGE_DEGRADED,

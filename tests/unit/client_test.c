@@ -1839,13 +1839,14 @@ END_TEST
 
 /* -- RESP ---------------------------------------------------------------------------------------- */
 
-#define ASTRAY "ERR the database that this connection has chosen does not exist: SELECT 0 first\r\n"
+#define ASTRAY "ERR the database that this connection has chosen was refused: SELECT 0 first\r\n"
 #define TOO_OLD \
     "ERR databases other than 0 need the new version on all nodes: upgrade the others\r\n"
 #define TOO_NEW "-ERR this command needs the new version on all nodes: upgrade the others\r\n"
 #define TEN(text) text text text text text text text text text text
 #define TT TEN("tttttt") /* 60 of them */
 #define OUT_OF_RANGE "-ERR DB index is out of range\r\n"
+#define NO_NUMBER "-ERR value is not an integer or out of range\r\n"
 #define NOT_HERE(name) \
     "-ERR Can't execute '" name "': only (P|S)SUBSCRIBE / (P|S)UNSUBSCRIBE / PING / QUIT / RESET " \
     "are allowed in this context\r\n"
@@ -1860,11 +1861,23 @@ static const struct {
       "+PONG\r\n" OUT_OF_RANGE "-" ASTRAY "-" ASTRAY
       "-ERR value is not an integer or out of range\r\n-" ASTRAY "+OK\r\n$1\r\na\r\n",
       1 },
+    { "whatever is wrong with SELECT",
+      "select x\r\nget a\r\nreset\r\nselect 0 0\r\nget a\r\nreset\r\nmulti\r\nselect x\r\nget "
+      "a\r\n",
+      NO_NUMBER "-" ASTRAY
+                "+RESET\r\n-ERR wrong number of arguments for 'select' command\r\n-" ASTRAY
+                "+RESET\r\n+OK\r\n" NO_NUMBER "-" ASTRAY,
+      0 },
+    { "also if a subscriber has sent it",
+      "ping\r\nsubscribe +a\r\nselect 1\r\nunsubscribe\r\nget a\r\n",
+      "+PONG\r\n*3\r\n$9\r\nsubscribe\r\n$2\r\n+a\r\n:1\r\n" NOT_HERE(
+          "select") "*3\r\n$11\r\nunsubscribe\r\n$2\r\n+a\r\n:0\r\n-" ASTRAY,
+      0 },
     { "nor within a transaction, or behind it",
       "ping\r\nmulti\r\nselect 16\r\nset a b\r\nexec\r\nset a b\r\nreset\r\nget a\r\n",
       "+PONG\r\n+OK\r\n" OUT_OF_RANGE "-" ASTRAY
       "-EXECABORT Transaction discarded because of: the database that this connection has chosen "
-      "does not exist: SELECT 0 first\r\n-" ASTRAY "+RESET\r\n$1\r\na\r\n",
+      "was refused: SELECT 0 first\r\n-" ASTRAY "+RESET\r\n$1\r\na\r\n",
       1 },
     { "nor what follows MULTI in such a state, whatever is chosen there",
       "select 16\r\nmulti\r\nset a b\r\nselect 0\r\nset a b\r\nexec\r\nget a\r\n",

@@ -1,6 +1,7 @@
 #include "server/client/redis/categories.h"
 
 #include <string.h>
+#include <strings.h>
 
 #include "server/client/redis/command_arguments.h"
 
@@ -39,50 +40,136 @@ static const char *category_of(const struct command *command)
     return command->group;
 }
 
-/* Whether the subcommand is among `words`, or any is meant. */
+/* -- Subcommands ------------------------------------------------------------------------------- */
+
+/* The commands with subcommands: those of Redis 7.0 and of its Sentinel, offered here or not, and
+ * those that only we have. All have HELP besides, which is in none of these categories. */
+static const struct container {
+    const char *name;
+    const char *read, *write, *admin, *others; /* its subcommands, by category; NULL: none */
+} containers[] = {
+    { "acl", .admin = " deluser dryrun getuser list load log save setuser users ",
+      .others = " cat genpass whoami " },
+    { "client", .admin = " kill list no-evict pause unblock unpause ",
+      .others = " caching getname getredir id info no-touch reply setinfo setname tracking"
+                " trackinginfo " },
+    { "cluster",
+      .admin = " addslots addslotsrange bumpepoch count-failure-reports delslots delslotsrange"
+               " failover flushslots forget meet replicas replicate reset saveconfig"
+               " set-config-epoch setslot slaves ",
+      .others = " countkeysinslot getkeysinslot info keyslot links myid nodes shards slots " },
+    { "command", .others = " count docs getkeys getkeysandflags info list " },
+    { "config", .admin = " get resetstat rewrite set " },
+    { "function", .write = " delete flush load restore ", .others = " dump kill list stats " },
+    { "latency", .admin = " doctor graph histogram history latest reset " },
+    { "memory", .read = " usage ", .others = " doctor malloc-stats purge stats " },
+    { "module", .admin = " list load loadex unload " },
+    { "object", .read = " encoding freq idletime refcount " },
+    { "pubsub", .others = " channels numpat numsub shardchannels shardnumsub " },
+    { "script", .others = " debug exists flush kill load " },
+    { "sentinel",
+      .others = " ckquorum config debug failover flushconfig get-master-addr-by-name info-cache"
+                " is-master-down-by-addr master masters monitor myid pending-scripts remove"
+                " replicas reset sentinels set simulate-failure slaves " },
+    { "slowlog", .admin = " get len reset " },
+    { "xgroup", .write = " create createconsumer delconsumer destroy setid " },
+    { "xinfo", .read = " consumers groups stream " },
+};
+
+static const struct container *find_container(const char *name)
+{
+    for (size_t i = 0; i < sizeof containers / sizeof containers[0]; i++)
+        if (*name == *containers[i].name && strcmp(name, containers[i].name) == 0)
+            return &containers[i];
+    return NULL;
+}
+
+/* `subcommand` NULL: whether there is any. */
 static bool is_one_of(const struct kv_argument *subcommand, const char *words)
 {
-    char name[32] = "";
+    if (words == NULL || subcommand == NULL)
+        return words != NULL;
+    for (const char *at = words + 1; *at != '\0'; at += strcspn(at, " ") + 1)
+        if (strcspn(at, " ") == subcommand->size &&
+            strncasecmp(at, (const char *)subcommand->bytes, subcommand->size) == 0)
+            return true;
+    return false;
+}
 
-    if (subcommand == NULL)
-        return true;
-    for (uint32_t i = 0; i < subcommand->size && i < sizeof name - 1; i++)
-        name[i] = (char)(subcommand->bytes[i] | 0x20);
-    return *name != '\0' && has_word(words, name);
+bool command_has_subcommands(const char *name)
+{
+    return find_container(name) != NULL;
+}
+
+bool command_has_subcommand(const char *name, const struct kv_argument *subcommand)
+{
+    const struct container *container = find_container(name);
+
+    return container != NULL &&
+           (argument_is(subcommand, "help") || is_one_of(subcommand, container->read) ||
+            is_one_of(subcommand, container->write) || is_one_of(subcommand, container->admin) ||
+            is_one_of(subcommand, container->others));
+}
+
+/* -- Categories -------------------------------------------------------------------------------- */
+
+const char *command_model(const struct command *command)
+{
+    static const char *const models[][2] = { { "raftkv.cas", "set" },
+                                             { "raftkv.getv", "get" },
+                                             { "raftkv.status", "info" } };
+
+    for (size_t i = 0; i < sizeof models / sizeof models[0]; i++)
+        if (strcmp(command->name, models[i][0]) == 0)
+            return models[i][1];
+    return NULL;
 }
 
 static bool is_admin(const struct command *command, const struct kv_argument *subcommand)
 {
-    if (has_word(" (operating) config latency role slowlog ", command->name))
-        return subcommand == NULL || !is_one_of(subcommand, " help ");
-    if (strcmp(command->name, "acl") == 0)
-        return subcommand == NULL || !is_one_of(subcommand, " cat genpass help whoami ");
-    return strcmp(command->name, "client") == 0 &&
-           is_one_of(subcommand, " kill list no-evict pause unblock unpause ");
+    const struct container *container = find_container(command->name);
+
+    return container != NULL ? is_one_of(subcommand, container->admin)
+                             : has_word(" (operating) role ", command->name);
+}
+
+static bool reads(const struct command *command, const struct kv_argument *subcommand)
+{
+    const struct container *container = find_container(command->name);
+
+    return container != NULL ? is_one_of(subcommand, container->read)
+                             : (command_flags(command) & COMMAND_READONLY) != 0 &&
+                                   kv_opcode_place((uint32_t)command->opcode) != 0;
+}
+
+static bool writes(const struct command *command, const struct kv_argument *subcommand)
+{
+    const struct container *container = find_container(command->name);
+
+    return container != NULL ? is_one_of(subcommand, container->write)
+                             : (command_flags(command) & COMMAND_WRITE) != 0;
 }
 
 bool command_is_in(const struct command *command, const struct kv_argument *subcommand,
                    const char *category)
 {
-    const uint32_t flags = command_flags(command);
-    const bool is_fast = (flags & COMMAND_FAST) != 0;
-    const bool is_script = strcmp(command->group, "scripting") == 0;
-
-    if (strcmp(category, "write") == 0) /* users are no keys */
-        return (flags & COMMAND_WRITE) != 0 && !is_admin(command, NULL);
+    if (strcmp(category, "write") == 0)
+        return writes(command, subcommand);
     if (strcmp(category, "read") == 0)
-        return (flags & COMMAND_READONLY) != 0 && !is_script;
+        return reads(command, subcommand);
     if (strcmp(category, "fast") == 0)
-        return is_fast;
+        return (command->flags & COMMAND_FAST) != 0;
     if (strcmp(category, "slow") == 0)
-        return !is_fast;
+        return (command->flags & COMMAND_FAST) == 0;
     if (strcmp(category, "blocking") == 0)
-        return (flags & COMMAND_BLOCKING) != 0 || has_word(" xread xreadgroup ", command->name);
+        return (command->flags & COMMAND_BLOCKING) != 0;
     if (strcmp(category, "admin") == 0)
         return is_admin(command, subcommand);
     if (strcmp(category, "dangerous") == 0)
         return is_admin(command, subcommand) ||
-               has_word(" flushall flushdb info keys swapdb ", command->name);
+               has_word(" flushall flushdb info keys raftkv.status swapdb ", command->name);
+    if (strcmp(category, "string") == 0 && has_word(" raftkv.cas raftkv.getv ", command->name))
+        return true;
     return strcmp(category, category_of(command)) == 0;
 }
 

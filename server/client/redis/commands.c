@@ -572,7 +572,7 @@ const char *command_make(const struct command *command, const struct command_inp
 {
     const char *error = make(command, input, scratch, request);
 
-    return error != NULL ? error : rights_check_call(input->rights, scratch, request);
+    return error != NULL ? error : rights_check_call(input->rights, command, scratch, request);
 }
 
 /* Like Redis, shows at most this many bytes of the arguments, with quotes and spaces. */

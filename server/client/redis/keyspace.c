@@ -52,6 +52,15 @@ void keyspace_get(const struct clients *clients, char text[static KEYSPACE_TEXT_
     *text = '\0';
 }
 
+struct kv_argument keyspace_key_of(const struct kv_argument *channel,
+                                   const struct kv_argument *text)
+{
+    if (memcmp(channel->bytes, "__keyevent", strlen("__keyevent")) == 0)
+        return *text;
+    const uint8_t *key = (const uint8_t *)memchr(channel->bytes, ':', channel->size) + 1;
+    return (struct kv_argument){ key, channel->size - (uint32_t)(key - channel->bytes) };
+}
+
 bool clients_want_events(const struct clients *clients)
 {
     const struct subscriptions *subscriptions = &clients->subscriptions;

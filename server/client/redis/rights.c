@@ -13,6 +13,7 @@
 
 static const char no_key[] =
     "NOPERM this user has no permissions to access one of the keys used as arguments";
+static const char no_text_key[] = "this user may not use this key";
 const char rights_no_channel[] =
     "NOPERM this user has no permissions to access one of the channels used as arguments";
 
@@ -47,12 +48,15 @@ static bool has_word(const struct rights *rights, const char *wanted)
     return false;
 }
 
-/* Whether a rule such as "+config|get" is about this command. */
+/* Whether a rule such as "+config|get" is about this command. Who bans SET bans RAFTKV.CAS too. */
 static bool is_about(const char *rule, const struct command *command,
                      const struct kv_argument *first)
 {
     const size_t size = strlen(command->name);
+    const char *model = *rule == '-' ? command_model(command) : NULL;
 
+    if (model != NULL && strcmp(rule + 1, model) == 0)
+        return true;
     if (rule[1] == '@')
         return strcmp(rule, "+@all") == 0 || strcmp(rule, "-@all") == 0 ||
                command_is_in(command, first, rule + 2);
@@ -85,7 +89,7 @@ static bool depends_on_argument(const struct rights *rights, const struct comman
     while ((rule = rights_next(rights, "+-", &at)) != NULL)
         if (strncmp(rule + 1, command->name, size) == 0 && rule[1 + size] == '|')
             return true;
-    return command->subcommands != NULL;
+    return command_has_subcommands(command->name);
 }
 
 static void look_up_commands(struct rights *rights)
@@ -152,6 +156,12 @@ struct rights *users_find(const struct users *users, const struct kv_argument *n
     memcpy(text, name->bytes, name->size);
     struct rights **found = bsearch(text, users->all, users->count, sizeof *found, compare_name);
     return found == NULL ? NULL : *found;
+}
+
+bool rights_is_default(const struct kv_argument *name)
+{
+    return name->size == strlen(KV_DEFAULT_USER) &&
+           memcmp(name->bytes, KV_DEFAULT_USER, name->size) == 0;
 }
 
 struct load {
@@ -257,10 +267,10 @@ bool rights_keep(const struct rights *rights, uint32_t proof)
 const char *rights_check_command(const struct command *command, const struct command_input *input,
                                  struct command_scratch *scratch)
 {
+    static const char front[] = "NOPERM this user has no permissions to run the '";
     const struct rights *rights = input->rights;
     const size_t i = (size_t)(command - command_at(0));
     const uint64_t bit = UINT64_C(1) << i % 64;
-    const bool has_subcommand = command->subcommands != NULL && input->count > 1;
 
     if (rights == NULL || rights->may_all || (command->flags & COMMAND_NO_AUTH) != 0)
         return NULL;
@@ -268,23 +278,30 @@ const char *rights_check_command(const struct command *command, const struct com
             ? may_run(rights, command, &input->arguments[1])
             : (rights->allowed[i / 64] & bit) != 0)
         return NULL;
-    scratch->denied = input->arguments[0];
-    snprintf(scratch->error, sizeof scratch->error,
-             "NOPERM this user has no permissions to run the '%s%s%.*s' command", command->name,
-             has_subcommand ? "|" : "",
-             !has_subcommand                  ? 0
-             : input->arguments[1].size > 100 ? 100
-                                              : (int)input->arguments[1].size,
-             has_subcommand ? (const char *)input->arguments[1].bytes : "");
+    const struct kv_argument word = input->count > 1 && command_has_subcommands(command->name)
+                                        ? input->arguments[1]
+                                        : (struct kv_argument){ (const uint8_t *)"", 0 };
+    const int size = snprintf(scratch->error, sizeof scratch->error, "%s%s%s%.*s' command", front,
+                              command->name, word.size > 0 ? "|" : "",
+                              word.size > 100 ? 100 : (int)word.size, (const char *)word.bytes);
+    scratch->denied =
+        (struct kv_argument){ (const uint8_t *)scratch->error + strlen(front),
+                              (uint32_t)((size_t)size - strlen(front) - strlen("' command")) };
     return scratch->error;
+}
+
+static bool may_run_named(const struct rights *rights, const char *name)
+{
+    const struct kv_argument argument = { (const uint8_t *)name, (uint32_t)strlen(name) };
+    const size_t i = (size_t)(command_find(&argument) - command_at(0));
+
+    return (rights->allowed[i / 64] >> i % 64 & 1) != 0;
 }
 
 bool rights_may_watch(const struct rights *rights)
 {
-    static const struct kv_argument info = { (const uint8_t *)"info", 4 };
-
     return rights == NULL || rights->may_all || rights->may_operate ||
-           may_run(rights, command_find(&info), NULL);
+           may_run_named(rights, "info") || may_run_named(rights, "raftkv.status");
 }
 
 /* -- Keys and channels ------------------------------------------------------------------------- */
@@ -308,28 +325,43 @@ static uint32_t access_of(const char *word, const char **pattern)
     return is_plain ? READS | WRITES : word[1] == 'R' ? READS : WRITES;
 }
 
-/* `access` 0: any will do. */
-static bool may_touch(const struct rights *rights, const struct kv_argument *key, uint32_t access)
+/* What all words with this very pattern allow together: "%R~a* %W~a*" is "~a*". */
+static uint32_t access_to(const struct rights *rights, const char *wanted)
 {
     const char *word, *pattern;
-    uint32_t at = 0, left = access;
+    uint32_t at = 0, access = 0;
 
     while ((word = rights_next(rights, "~%", &at)) != NULL) {
         const uint32_t allowed = access_of(word, &pattern);
-        if ((left & allowed) == 0 && access != 0)
-            continue;
-        if (!fits(pattern, key))
-            continue;
-        left &= ~allowed;
-        if (left == 0)
+        if (strcmp(pattern, wanted) == 0)
+            access |= allowed;
+    }
+    return access;
+}
+
+/* As in Redis, one pattern must allow all of `access`. 0: any will do. */
+static bool may_touch(const struct rights *rights, const struct kv_argument *key, uint32_t access)
+{
+    const char *word, *pattern;
+    uint32_t at = 0;
+
+    while ((word = rights_next(rights, "~%", &at)) != NULL) {
+        const uint32_t lacking = access & ~access_of(word, &pattern);
+        if ((lacking != access || access == 0) && fits(pattern, key) &&
+            (lacking == 0 || (access_to(rights, pattern) & lacking) != 0))
             return true;
     }
     return false;
 }
 
-bool rights_may_read_all(const struct rights *rights)
+static bool may_read_all(const struct rights *rights)
 {
-    return rights == NULL || has_word(rights, "~*") || has_word(rights, "%R~*");
+    return (access_to(rights, "*") & READS) != 0;
+}
+
+bool rights_may_read(const struct rights *rights, const struct kv_argument *key)
+{
+    return rights == NULL || rights->may_all || may_touch(rights, key, READS);
 }
 
 bool rights_may_hear(const struct rights *rights, const struct kv_argument *channel,
@@ -388,8 +420,6 @@ static uint32_t access_by(const struct kv_call *call, uint32_t i)
     case KV_CALL_SET:
     case KV_CALL_DELETE:
         return WRITES | ((call->options & KV_WITH_OLD) != 0 ? READS : 0);
-    case KV_CALL_ZADD:
-        return WRITES | ((call->options & KV_ADD_SCORE) != 0 ? READS : 0);
     case KV_CALL_COMBINE_BITS:
     case KV_CALL_SSTORE:
     case KV_CALL_ZRANGESTORE:
@@ -404,6 +434,16 @@ static uint32_t access_by(const struct kv_call *call, uint32_t i)
     default:
         return call->opcode < KV_CALL_GET ? WRITES : READS;
     }
+}
+
+/* Where the call that a command makes does not say all that Redis asks for. */
+static uint32_t more_access_by(const struct command *command)
+{
+    if (command->opcode == KV_CALL_GET_EXPIRE) /* without options, GETEX makes a GET */
+        return WRITES;
+    if (command->opcode == KV_CALL_ZADD && (command->options & KV_ADD_SCORE) != 0) /* ZINCRBY */
+        return READS;
+    return 0;
 }
 
 /* EVAL: the source, then as many keys as the first number says. */
@@ -443,8 +483,8 @@ static const char *narrow(const struct rights *rights, struct command_scratch *s
     return call_make(scratch, request);
 }
 
-const char *rights_check_call(const struct rights *rights, struct command_scratch *scratch,
-                              struct request *request)
+const char *rights_check_call(const struct rights *rights, const struct command *command,
+                              struct command_scratch *scratch, struct request *request)
 {
     const struct kv_call *call = &request->call;
     struct kv_argument *argument = &scratch->denied;
@@ -460,49 +500,88 @@ const char *rights_check_call(const struct rights *rights, struct command_scratc
         return rights_may_hear(rights, argument, false) ? NULL : rights_no_channel;
     }
     if (call->opcode == KV_CALL_CLEAR || call->opcode == KV_CALL_SWAP)
-        return has_word(rights, "~*") ? NULL : no_key;
+        return access_to(rights, "*") == (READS | WRITES) ? NULL : no_key;
     if (call->opcode == KV_CALL_RANDOM)
-        return rights_may_read_all(rights) ? NULL : no_key;
+        return may_read_all(rights) ? NULL : no_key;
     if (call->opcode == KV_CALL_SCAN || call->opcode == KV_CALL_FIND)
-        return rights_may_read_all(rights) ? NULL : narrow(rights, scratch, request);
+        return may_read_all(rights) ? NULL : narrow(rights, scratch, request);
     for (uint32_t i = 0; kv_call_next(call, &offset, argument); i++) {
         if (kv_call_has_key_at(call, i) &&
-            (!may_touch(rights, argument, access_by(call, i)) ||
-             (kv_is_changes(argument) && !rights_may_read_all(rights)))) /* it names all keys */
+            (!may_touch(rights, argument, access_by(call, i) | more_access_by(command)) ||
+             (kv_is_changes(argument) && !may_read_all(rights)))) /* it names all keys */
             return no_key;
     }
     return NULL;
 }
 
-const char *rights_check_text(const struct rights *rights, const struct request *request)
+/* The command of Redis that a call of the text protocol stands for. */
+static const char *name_of_call(enum kv_opcode opcode)
 {
-    static const struct {
-        enum kv_opcode opcode;
-        const char *name;
-    } commands[] = { { KV_CALL_SET, "set" },
-                     { KV_CALL_SET_VERSION, "raftkv.cas" },
-                     { KV_CALL_DELETE, "del" },
-                     { KV_CALL_GET, "get" },
-                     { KV_CALL_GET_VERSION, "raftkv.getv" } };
-    static const char no_command[] = "this user may not run this command";
-    struct kv_argument key;
+    switch (opcode) {
+    case KV_CALL_SET:
+        return "set";
+    case KV_CALL_SET_VERSION:
+        return "raftkv.cas";
+    case KV_CALL_DELETE:
+        return "del";
+    case KV_CALL_GET:
+        return "get";
+    default:
+        assert(opcode == KV_CALL_GET_VERSION);
+        return "raftkv.getv";
+    }
+}
+
+/* NULL, or the command that the user may not run. */
+static const char *find_denied(const struct rights *rights, const struct request *request)
+{
+    switch (request->type) {
+    case REQUEST_CALL: {
+        const char *name = name_of_call(request->call.opcode);
+        return may_run_named(rights, name) ? NULL : name;
+    }
+    case REQUEST_VERSION: /* HELLO tells as much */
+        return NULL;
+    case REQUEST_STATUS:
+        return rights_may_watch(rights) ? NULL : "status";
+    case REQUEST_MEMBERS:
+        return rights_may_watch(rights) || may_run_named(rights, "role") ||
+                       may_run_named(rights, "sentinel")
+                   ? NULL
+                   : "members";
+    case REQUEST_SNAPSHOT:
+    case REQUEST_SNAPSHOT_SAVE:
+        return rights->may_operate ? NULL : "snapshot";
+    default:
+        return rights->may_operate                 ? NULL
+               : request->type == REQUEST_TRANSFER ? "transfer"
+                                                   : "member";
+    }
+}
+
+const char *rights_check_text(const struct rights *rights, const struct request *request,
+                              struct kv_argument *denied)
+{
     size_t offset = 0;
 
-    if (rights->may_all || request->type == REQUEST_STATUS || request->type == REQUEST_VERSION ||
-        request->type == REQUEST_MEMBERS)
+    if (rights == NULL || rights->may_all)
         return NULL;
-    if (request->type != REQUEST_CALL)
-        return rights->may_operate ? NULL : no_command;
-    for (size_t i = 0; i < sizeof commands / sizeof commands[0]; i++) {
-        const struct kv_argument name = { (const uint8_t *)commands[i].name,
-                                          (uint32_t)strlen(commands[i].name) };
-        if (commands[i].opcode == request->call.opcode &&
-            !may_run(rights, command_find(&name), NULL))
-            return no_command;
+    const char *name = find_denied(rights, request);
+    if (name != NULL) {
+        *denied = (struct kv_argument){ (const uint8_t *)name, (uint32_t)strlen(name) };
+        return "this user may not run this command";
     }
-    (void)kv_call_next(&request->call, &offset, &key);
-    return may_touch(rights, &key, access_by(&request->call, 0)) ? NULL
-                                                                 : "this user may not use this key";
+    if (request->type != REQUEST_CALL)
+        return NULL;
+    (void)kv_call_next(&request->call, &offset, denied);
+    return may_touch(rights, denied, access_by(&request->call, 0)) ? NULL : no_text_key;
+}
+
+const char *rights_reason(const char *error)
+{
+    return error == no_key || error == no_text_key ? "key"
+           : error == rights_no_channel            ? "channel"
+                                                   : "command";
 }
 
 /* -- Reading the words of ACL SETUSER ---------------------------------------------------------- */
@@ -554,6 +633,33 @@ static const char *read_keys(const struct kv_argument *word, uint8_t *text, uint
     return NULL;
 }
 
+static bool is_category(const char *name)
+{
+    for (size_t i = 0; command_categories[i] != NULL; i++)
+        if (strcmp(name, command_categories[i]) == 0)
+            return true;
+    return strcmp(name, "all") == 0;
+}
+
+/* What follows the bar in a rule. A mistyped ban would ban nothing, so it must be a subcommand that
+ * there is. Of other commands, a first argument may be allowed: "+select|0". */
+static const char *read_subcommand(bool is_ban, const char *name, const struct kv_argument *word)
+{
+    const uint8_t *bar = memchr(word->bytes, '|', word->size);
+    const struct kv_argument first = { word->bytes,
+                                       bar == NULL ? word->size : (uint32_t)(bar - word->bytes) };
+
+    if (bar != NULL)
+        return !is_ban && command_has_subcommand(name, &first)
+                   ? "Allowing first-arg of a subcommand is not supported"
+                   : unknown_command;
+    if (!is_ban && word->size == 0)
+        return syntax_error;
+    return command_has_subcommand(name, word) || (!is_ban && !command_has_subcommands(name))
+               ? NULL
+               : unknown_command;
+}
+
 /* +name -name +@category +name|word */
 static const char *read_command(uint8_t *text, uint32_t size)
 {
@@ -568,16 +674,13 @@ static const char *read_command(uint8_t *text, uint32_t size)
         return unknown_command;
     memcpy(name, text + 1, name_size);
     name[name_size] = '\0';
-    if (command_is_elsewhere(name))
+    const bool is_known = *name == '@' ? is_category(name + 1) : command_find(&command) != NULL;
+    if ((!is_known && !command_is_elsewhere(name)) || (*name == '@' && bar != NULL))
+        return unknown_command;
+    if (bar == NULL)
         return NULL;
-    if (*name != '@')
-        return command_find(&command) == NULL          ? unknown_command
-               : bar != NULL && bar + 1 == text + size ? syntax_error
-                                                       : NULL;
-    bool is_known = strcmp(name, "@all") == 0 && bar == NULL;
-    for (size_t i = 0; command_categories[i] != NULL && bar == NULL; i++)
-        is_known = is_known || strcmp(name + 1, command_categories[i]) == 0;
-    return is_known ? NULL : unknown_command;
+    return read_subcommand(*text == '-', name,
+                           &(struct kv_argument){ bar + 1, size - name_size - 2 });
 }
 
 static bool is_word(const struct kv_argument *word)
@@ -609,6 +712,7 @@ const char *rights_read_word(const struct kv_argument *word, uint8_t *text, uint
         { "allchannels", "&*" },
         { "allcommands", "+@all" },
         { "nocommands", "-@all" },
+        { "alldbs", "" },           /* of Valkey: every user has all databases */
         { "clearselectors", "" },   /* there are none */
         { "sanitize-payload", "" }, /* of RESTORE, which is not here */
         { "skip-sanitize-payload", "" },

@@ -44,6 +44,8 @@ void users_load(struct users *users, const struct kv *kv, const struct users *be
 void users_release(struct users *users);
 /* NULL: there is none, or the default user is as it was at first. */
 struct rights *users_find(const struct users *users, const struct kv_argument *name);
+/* Names of users differ by upper and lower case. */
+bool rights_is_default(const struct kv_argument *name);
 /* Whether some user has the rights with this mark now. `rights`: set to them; NULL: all. */
 bool users_have(const struct users *users, uint32_t mark, const struct rights **rights);
 
@@ -58,18 +60,22 @@ bool rights_keep(const struct rights *rights, uint32_t proof);
  * lists only those that may be read. */
 const char *rights_check_command(const struct command *command, const struct command_input *input,
                                  struct command_scratch *scratch);
-const char *rights_check_call(const struct rights *rights, struct command_scratch *scratch,
-                              struct request *request);
-/* The same for a request of the text protocol. */
-const char *rights_check_text(const struct rights *rights, const struct request *request);
+const char *rights_check_call(const struct rights *rights, const struct command *command,
+                              struct command_scratch *scratch, struct request *request);
+/* The same for a request of the text protocol. `denied`: as in struct command_scratch. */
+const char *rights_check_text(const struct rights *rights, const struct request *request,
+                              struct kv_argument *denied);
+/* What an error of these three is about, as ACL LOG says it: "command", "key" or "channel". */
+const char *rights_reason(const char *error);
 extern const char rights_no_channel[]; /* the error */
 /* Whether the user may subscribe to a channel. A pattern must be one of those that the user has. */
 bool rights_may_hear(const struct rights *rights, const struct kv_argument *channel,
                      bool is_pattern);
-/* Whether the user may read facts about nodes: has INFO, or the commands of operators. */
+/* Whether the user may read facts about nodes: has INFO, RAFTKV.STATUS or the commands of
+ * operators. */
 bool rights_may_watch(const struct rights *rights);
-/* Whether the user may read every key, and so hear of their events. */
-bool rights_may_read_all(const struct rights *rights);
+/* Whether the user may read a key, and so hear of its events. */
+bool rights_may_read(const struct rights *rights, const struct kv_argument *key);
 
 /* The next of the words that begin with one of `kinds`, from `*at` on; begin with 0. NULL: none. */
 const char *rights_next(const struct rights *rights, const char *kinds, uint32_t *at);

@@ -122,11 +122,7 @@ static void note_denied(struct client *client, const char *error)
     const struct command_scratch *scratch = &client->clients->memory_for_sessions.scratch;
 
     if (strncmp(error, "NOPERM ", 7) == 0)
-        session_note_denied(client,
-                            strstr(error, " keys ") != NULL       ? "key"
-                            : strstr(error, " channels ") != NULL ? "channel"
-                                                                  : "command",
-                            &scratch->denied, NULL);
+        session_note_denied(client, rights_reason(error), &scratch->denied, NULL);
 }
 
 static enum step refuse(struct client *client, const char *error)
@@ -147,12 +143,28 @@ static enum step refuse_exec(struct client *client, const char *error)
 
     if (!input_may_answer(client))
         return STEP_WAITS;
+    note_denied(client, error);
     client->clients->stats.malformed++;
     session_end_multi(client->session);
     snprintf(text, sizeof text, "EXECABORT Transaction discarded because of: %s",
              strncmp(error, "ERR ", 4) == 0 ? error + 4 : error);
     session_say_error(client, text);
     return STEP_DONE;
+}
+
+/* Whatever the reason, the client takes itself to be in that database. Libraries also select the one
+ * that they are in. */
+static enum step refuse_select(struct client *client, const struct command_input *input,
+                               const char *error)
+{
+    int64_t database;
+
+    if (!input_may_answer(client))
+        return STEP_WAITS;
+    client->session->is_astray = input->count != 2 ||
+                                 !argument_number(&input->arguments[1], &database) ||
+                                 database != input->database;
+    return refuse(client, error);
 }
 
 /* Returns an error if the command is not allowed in the present state of the connection; otherwise
@@ -174,8 +186,10 @@ static const char *why_not_here(const struct client *client, const struct comman
                  command->name);
         return scratch->error;
     }
+    if (session_is_subscriber(session) && (command->flags & COMMAND_SUBSCRIBER) != 0)
+        return NULL; /* it must be able to unsubscribe before it can SELECT */
     if (session->is_astray && !is_harmless)
-        return "ERR the database that this connection has chosen does not exist: SELECT 0 first";
+        return "ERR the database that this connection has chosen was refused: SELECT 0 first";
     return NULL;
 }
 
@@ -186,15 +200,13 @@ static enum step collect(struct client *client, const struct command *command,
 {
     struct command_scratch *scratch = &client->clients->memory_for_sessions.scratch;
     struct request request = { 0 };
-    int64_t database;
 
     if (!input_may_answer(client))
         return STEP_WAITS;
     if ((command->flags & COMMAND_NO_MULTI) != 0)
         return refuse(client, "ERR Command not allowed inside a transaction");
     const char *error = session_check_subcommand(command, input, scratch);
-    if (error == NULL && command->answer == session_select &&
-        argument_number(&input->arguments[1], &database)) /* else later commands would run */
+    if (error == NULL && command->answer == session_select) /* else later commands would run */
         error =
             session_try_database(client, &input->arguments[1], &client->session->queued_database);
     if (error != NULL)
@@ -297,6 +309,8 @@ static enum step take(struct client *client, const uint8_t *bytes, const struct 
         return carry_out(client, command, &input);
     if (command != NULL && command->answer == session_watch)
         client->session->is_watch_refused |= input_may_answer(client);
+    if (command != NULL && command->answer == session_select)
+        return refuse_select(client, &input, error);
     bool is_exec = command != NULL && command->answer == session_exec;
     return is_exec ? refuse_exec(client, error) : refuse(client, error);
 }

@@ -143,8 +143,7 @@ session_answer session_ask_status, session_ask_members, session_ask_sentinel;
  * answer (struct command, `make`). */
 const char *session_make_constant(const struct command *command, const struct command_input *input,
                                   struct command_scratch *scratch, struct request *request);
-/* Reads the database that SELECT names. Returns NULL, or an error. If there is no such database,
- * the session remembers it. */
+/* Reads the database that SELECT names. Returns NULL, or an error, which the session remembers. */
 const char *session_try_database(struct client *client, const struct kv_argument *argument,
                                  uint32_t *database);
 /* Makes a call that answers with an error, for a command with wrong arguments. */
@@ -186,8 +185,11 @@ extern const struct subcommand session_acl[];
 enum step session_answer_here(struct client *client, const struct command *command,
                               const struct command_input *input);
 /* Keeps what ACL LOG shows. `reason`: as there. `user` NULL: that of the client. */
-void session_note_denied(struct client *client, const char *reason,
+void session_note_denied(const struct client *client, const char *reason,
                          const struct kv_argument *object, const struct kv_argument *user);
+/* The same for a call of a script, whose client may be a stream from another node. */
+void session_note_denied_script(const struct client *client, const struct rights *rights,
+                                const char *reason, const struct kv_argument *object);
 
 /* -- session_client.c: CLIENT ------------------------------------------------------------------ */
 

@@ -38,10 +38,10 @@ static const struct {
 static bool is_about_users(const struct command *command, const struct command_input *input)
 {
     if (command->answer == session_auth)
-        return input->count == 3 && !argument_is(ARGUMENT(1), KV_DEFAULT_USER);
+        return input->count == 3 && !rights_is_default(ARGUMENT(1));
     for (uint32_t i = 2; command->answer == session_hello && i + 2 < input->count; i++)
         if (argument_is(ARGUMENT(i), "auth"))
-            return !argument_is(ARGUMENT(i + 1), KV_DEFAULT_USER);
+            return !rights_is_default(ARGUMENT(i + 1));
     return command->subcommands == session_acl &&
            (argument_is(ARGUMENT(1), "list") || argument_is(ARGUMENT(1), "users") ||
             argument_is(ARGUMENT(1), "getuser"));
@@ -113,8 +113,7 @@ static const char *add_words(const struct command_input *input, struct command_s
 
 static const char *check_name(const struct kv_argument *name, bool is_deleted)
 {
-    if (is_deleted && name->size == strlen(KV_DEFAULT_USER) &&
-        memcmp(name->bytes, KV_DEFAULT_USER, name->size) == 0)
+    if (is_deleted && rights_is_default(name))
         return "ERR The 'default' user cannot be removed";
     return rights_check_name(name);
 }
@@ -137,7 +136,7 @@ MAKER(make_acl)
         return is_deleted ? "ERR wrong number of arguments for 'acl|deluser' command"
                           : "ERR wrong number of arguments for 'acl|setuser' command";
     if (input->count > KV_USER_WORDS_MAX + 2)
-        return "ERR at most 256 rules or users at once";
+        return "ERR at most 255 rules, or 256 users, at once";
     call_begin(input, scratch, is_deleted ? KV_CALL_DELETE_USERS : KV_CALL_SET_USER);
     scratch->call.database = 0;
     for (uint32_t i = 2; i < (is_deleted ? input->count : 3) && error == NULL; i++) {
@@ -146,6 +145,8 @@ MAKER(make_acl)
     }
     if (error == NULL && !is_deleted)
         error = add_words(input, scratch);
+    if (error == NULL && scratch->size > KV_USER_RIGHTS_MAX)
+        error = "ERR at most 16384 bytes of rules or users at once";
     return error != NULL ? error : call_make(scratch, request);
 }
 
@@ -277,7 +278,7 @@ static enum step get(struct client *client, const struct command_input *input)
     const struct users *users = &client->clients->users;
     const struct rights *rights = users_find(users, ARGUMENT(2));
 
-    if (rights == NULL && users->fallback == NULL && argument_is(ARGUMENT(2), KV_DEFAULT_USER)) {
+    if (rights == NULL && users->fallback == NULL && rights_is_default(ARGUMENT(2))) {
         say_default(client);
         return STEP_DONE;
     }
@@ -406,8 +407,8 @@ static struct denial *place_for(struct denials *denials, const struct denial *de
     return oldest;
 }
 
-void session_note_denied(struct client *client, const char *reason,
-                         const struct kv_argument *object, const struct kv_argument *user)
+static void note(const struct client *client, const char *reason, const char *context,
+                 const struct kv_argument *object, const struct kv_argument *user)
 {
     struct denials *denials = &client->clients->denials;
     struct denial denied = { .count = 1,
@@ -415,20 +416,37 @@ void session_note_denied(struct client *client, const char *reason,
                              .number = ++denials->number };
 
     snprintf(denied.reason, sizeof denied.reason, "%s", reason);
-    snprintf(denied.context, sizeof denied.context, "%s",
-             client->session != NULL && client->session->is_in_multi ? "multi" : "toplevel");
+    snprintf(denied.context, sizeof denied.context, "%s", context);
     snprintf(denied.object, sizeof denied.object, "%.*s", (int)object->size,
              (const char *)object->bytes);
-    if (user == NULL)
-        snprintf(denied.user, sizeof denied.user, "%.63s", client_user(client));
-    else
-        snprintf(denied.user, sizeof denied.user, "%.*s", (int)user->size,
-                 (const char *)user->bytes);
+    snprintf(denied.user, sizeof denied.user, "%.*s", (int)user->size, (const char *)user->bytes);
     (void)client_name(client, denied.client);
     struct denial *place = place_for(denials, &denied);
     if (is_same(place, &denied))
         denied.count = place->count + 1;
     *place = denied;
+}
+
+static struct kv_argument argument_of(const char *text)
+{
+    return (struct kv_argument){ (const uint8_t *)text, (uint32_t)strlen(text) };
+}
+
+void session_note_denied(const struct client *client, const char *reason,
+                         const struct kv_argument *object, const struct kv_argument *user)
+{
+    const struct kv_argument own = argument_of(client_user(client));
+    const bool is_in_multi = client->session != NULL && client->session->is_in_multi;
+
+    note(client, reason, is_in_multi ? "multi" : "toplevel", object, user != NULL ? user : &own);
+}
+
+void session_note_denied_script(const struct client *client, const struct rights *rights,
+                                const char *reason, const struct kv_argument *object)
+{
+    const struct kv_argument user = argument_of(rights->name);
+
+    note(client, reason, "lua", object, &user);
 }
 
 static const struct denial *newest_before(const struct denials *denials, uint64_t number)

@@ -201,18 +201,13 @@ bool session_keep_name(char *name, const struct kv_argument *argument)
 static const char *authenticate(struct client *client, const struct kv_argument *user,
                                 const struct kv_argument *password)
 {
-    static const struct kv_argument fallback = { (const uint8_t *)KV_DEFAULT_USER, 7 };
     static const char *const errors[] = {
         [PASSWORD_RIGHT] = NULL,
         [PASSWORD_WRONG] = "WRONGPASS invalid username-password pair or user is disabled.",
         [PASSWORD_UNREAD] = "TRYAGAIN " PASSWORD_UNREAD_TEXT,
     };
 
-    const enum password_verdict verdict = client_authenticate(
-        client, user == NULL || argument_is(user, KV_DEFAULT_USER) ? NULL : user, password);
-    if (verdict == PASSWORD_WRONG)
-        session_note_denied(client, "auth", &(struct kv_argument){ (const uint8_t *)"AUTH", 4 },
-                            user != NULL ? user : &fallback);
+    const enum password_verdict verdict = client_authenticate(client, user, password);
     if (verdict == PASSWORD_UNREAD)
         retries_on_tryagain(client);
     return errors[verdict];
@@ -284,9 +279,8 @@ const char *session_try_database(struct client *client, const struct kv_argument
     const struct command_input input = { .level = client->clients->level };
     int64_t number;
 
-    if (!argument_number(argument, &number))
-        return command_no_number;
-    const char *error = command_check_database(&input, number);
+    const char *error = argument_number(argument, &number) ? command_check_database(&input, number)
+                                                           : command_no_number;
     client->session->is_astray = error != NULL;
     if (error == NULL)
         *database = (uint32_t)number;

@@ -87,6 +87,12 @@ static void join(struct client *client, enum subscription_kind kind, const struc
     confirm(client, kind, joined[kind], name);
 }
 
+static void deny(struct client *client, const char *error, const struct kv_argument *object)
+{
+    session_note_denied(client, rights_reason(error), object, NULL);
+    session_say_error(client, error);
+}
+
 /* Subscribes to the channels that the client has asked for, and confirms them. Its rights may have
  * changed since it has asked. */
 static void end_subscribe(struct client *client)
@@ -104,14 +110,14 @@ static void end_subscribe(struct client *client)
     size_t offset = 0;
 
     if (error != NULL) {
-        session_say_error(client, error);
+        deny(client, error, &name);
         return;
     }
     while (kv_call_next(&names, &offset, &name))
         if (rights_may_hear(client->rights, &name, session->subscribes_to == OF_PATTERNS))
             join(client, session->subscribes_to, &name);
         else
-            session_say_error(client, rights_no_channel);
+            deny(client, rights_no_channel, &name);
 }
 
 /* The question has an answer when this node has applied all that was acknowledged before it. So the

@@ -33,7 +33,7 @@ struct message {
     struct message *next;
     uint64_t number;
     enum message_type type;
-    struct kv_argument channel; /* in `text` */
+    struct kv_argument channel, key; /* in `text`; only an event has a key */
     size_t size;
     uint8_t text[];
 };
@@ -273,9 +273,9 @@ static bool matches(const struct subscriptions *subscriptions, const struct topi
                     enum message_type type, const struct kv_argument *channel, uint64_t *compared)
 {
     struct glob glob = { pattern->name, pattern->size, UINT64_MAX };
-    bool may_hear =
+    bool may_match =
         type != MESSAGE_EVENT || pattern->hears_events || subscriptions->all_hear_events;
-    bool is_match = may_hear && glob_matches(&glob, channel->bytes, channel->size);
+    bool is_match = may_match && glob_matches(&glob, channel->bytes, channel->size);
 
     *compared += COMPARED_A_PATTERN + (UINT64_MAX - glob.steps);
     return is_match;
@@ -370,6 +370,9 @@ void subscriptions_tell(struct clients *clients, enum message_type type,
     message->channel =
         (struct kv_argument){ message->text + message->size - 2 - channel->size, channel->size };
     message->size += put_bulk(message->text + message->size, text);
+    const struct kv_argument copy = { message->text + message->size - 2 - text->size, text->size };
+    if (type == MESSAGE_EVENT)
+        message->key = keyspace_key_of(&message->channel, &copy);
     clients->input_memory += message->size;
     if (subscriptions->first == NULL)
         subscriptions->first = message;
@@ -425,6 +428,15 @@ static void tell(struct client *client, const struct message *message, uint8_t *
     client_end_reply(client);
 }
 
+/* An event names a key, so it is for those who may read that. */
+static bool may_hear(const struct client *client, const struct message *message, uint64_t *steps)
+{
+    if (message->type != MESSAGE_EVENT || client->rights == NULL)
+        return true;
+    *steps += (client->rights->size + message->key.size) / COMPARED_A_STEP;
+    return rights_may_read(client->rights, &message->key);
+}
+
 /* Tells the message to subscribers of a topic, at least to one. Those that have been told go to the
  * end of the list, where new ones are added too. So the others are always in front, whoever leaves.
  * Returns whether all have been told. */
@@ -440,8 +452,7 @@ static bool tell_topic(struct topic *topic, const struct message *message, uint6
         next->passed = message->number;
         list_remove(&next->in_topic);
         list_append(all, &next->in_topic);
-        if (next->first <= message->number &&
-            (message->type != MESSAGE_EVENT || rights_may_read_all(next->session->client->rights)))
+        if (next->first <= message->number && may_hear(next->session->client, message, steps))
             tell(next->session->client, message, head, head_size);
         *steps += 1 + copied / COPIED_A_STEP;
         if (*steps >= CLIENTS_TELL_STEPS_MAX)

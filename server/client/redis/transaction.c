@@ -335,7 +335,7 @@ enum step session_watch(struct client *client, const struct command_input *input
     const char *error = call_make(scratch, &request);
     if (error != NULL)
         return refuse_watch(client, error);
-    error = rights_check_call(client->rights, scratch, &request);
+    error = rights_check_call(client->rights, session->last, scratch, &request);
     if (error != NULL) {
         session_note_denied(client, "key", &scratch->denied, NULL);
         return refuse_watch(client, error);

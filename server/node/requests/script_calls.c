@@ -375,6 +375,9 @@ static void on_call(void *context, const struct kv_argument *arguments, uint32_t
                                                                     &input, &node->scripts.scratch)
                                              : make_call(node, &input, reads_only, &request);
 
+    if (error != NULL && strncmp(error, "NOPERM ", 7) == 0)
+        session_note_denied_script(node->scripts.client, input.rights, rights_reason(error),
+                                   &node->scripts.scratch.denied);
     if (error != NULL) {
         client_note_refused(node->scripts.client, arguments, count, error);
         answer_put_error(answer, error);
