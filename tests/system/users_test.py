@@ -14,8 +14,8 @@ import time
 
 from cluster import CALM, Cluster, check, eventually, free_ports, run
 from databases_test import listens, refusal
-from redis_test import Redis
-from resp import Refused, Resp, encode, serves
+from redis_test import Draw, Redis
+from resp import Refused, Resp, encode, parse, serves
 from tool import answer, call
 
 HASH = "30c952fab122c3f9759f02a6d95c3758b246b4fee239957b2d4fee46e26170c4"  # of pw
@@ -95,8 +95,10 @@ def each_node_holds_them_to_their_rights(build):
         check(answer(cluster, *as_worker, "get", "job:1") == "2\n", "raftkv logs in")
         done = call(cluster, *as_worker, "get", "other")
         check(b"no permissions" in done.stderr, f"as that user: {done}")
-        check("healthy" in answer(cluster, *as_worker, "status"), "and may see how the cluster is")
+        check(b"+info" in call(cluster, *as_worker, "status").stdout, "who may not see how the cluster is")
         with Resp(cluster.nodes[0].client_port) as admin:
+            admin.value("ACL", "SETUSER", "worker", "+info")
+            eventually("without INFO", lambda: b"healthy" in call(cluster, *as_worker, "status").stdout)
             check(refusal(admin, "AUTH", "worker", "wrong").startswith("WRONGPASS"), "a wrong password")
             check(any(b"worker" in entry for entry in admin.value("ACL", "LOG")), "is in the log of what was denied")
 
@@ -289,6 +291,117 @@ def nobody_keeps_what_was_taken_away(build):
             check(connection.ask(b"snapshot\r\n").code == "ERR_REFUSED", "+config makes nobody an operator")
 
 
+def our_own_commands_give_no_more_than_those_of_redis(build):
+    """Nor does the text protocol."""
+    asked = {"cas": (("RAFTKV.CAS", "k", 0, "v"), b"cas k 0 0 1\r\nv\r\n"), "getv": (("RAFTKV.GETV", "k"), b"getm k\r\n"),
+             "status": (("RAFTKV.STATUS",), b"status\r\n")}
+    with Cluster(build, 1) as cluster:
+        begin(cluster)
+        node = cluster.nodes[0]
+        with Resp(node.client_port) as admin:
+            for rules, allowed in [
+                    ("+@all -@string", "status"), ("+@all -set -get", "status"), ("+@all -set +raftkv.cas", "cas getv status"),
+                    ("+@read -@dangerous", "getv"), ("+@read", "getv"), ("+@all -@admin -info", "cas getv"), ("-@all", ""),
+                    ("+set +get", ""), ("+@raftkv", "cas getv status"), ("+@string", "cas getv")]:
+                admin.value("ACL", "SETUSER", "worker", "reset", "on", ">pw", "~*", *rules.split())
+                with log_in(node) as worker:
+                    for name, (command, line) in asked.items():
+                        check(may(worker, *command) == (name in allowed), f"{command} with {rules}")
+                        with node.connect() as text:
+                            text.ask(b"login worker pw\r\n")
+                            text.send(line)
+                            check((b"may not" not in text.line()) == (name in allowed), f"{line} with {rules}")
+            for rule, is_allowed in ("+get", False), ("+sentinel", True), ("+info", True):
+                admin.value("ACL", "SETUSER", "worker", "-@all", rule)
+                with node.connect() as text:
+                    text.ask(b"login worker pw\r\n")
+                    text.send(b"members\r\n")
+                    check(text.line().startswith(b"MEMBER") == is_allowed, f"members with {rule}")
+
+
+def nothing_is_done_in_a_database_that_was_not_chosen(build):
+    with Cluster(build, 1) as cluster:
+        begin(cluster)
+        with Resp(cluster.nodes[0].client_port) as admin:
+            admin.value("SET", "precious", 1)
+            admin.value("ACL", "SETUSER", "worker", "on", ">pw", "~*", "+@read", "+@write", "+@transaction")
+            for before in [], [["MULTI"]]:
+                with log_in(cluster.nodes[0]) as worker:
+                    worker.ask_all([*before, ["SELECT", 1], ["FLUSHDB"], ["EXEC"], ["FLUSHDB"]])
+                    check(admin.value("EXISTS", "precious") == 1, "after a SELECT that the user may not send")
+                    check(not may(worker, "SELECT", 0), "libraries also select the database that they are in")
+                    check(worker.value("GET", "precious") == b"1", "and go on there")
+            admin.value("ACL", "SETUSER", "default", ">pw")
+        with Resp(cluster.nodes[0].client_port) as late:
+            late.ask_all([["SELECT", 1], ["AUTH", "pw"], ["FLUSHDB"], ["SELECT", 0]])
+            check(late.value("EXISTS", "precious") == 1, "or one that came before the password")
+
+
+def a_user_hears_the_events_of_its_keys(build):
+    with Cluster(build, 3) as cluster:
+        begin(cluster)
+        with Resp(cluster.leader().client_port) as admin:
+            admin.value("ACL", "SETUSER", "worker", "on", ">pw", "~app:*", "%R~seen", "%W~written", "&__keyevent@0__:set",
+                        "&__keyspace@0__:*", "+@all")
+            with log_in(cluster.followers()[0]) as by_event, log_in(cluster.leader()) as by_key:
+                by_event.value("SUBSCRIBE", "__keyevent@0__:set")
+                by_key.value("PSUBSCRIBE", "__keyspace@0__:*")
+                for key in "app:1", "other:app:1", "written", "", "seen":
+                    admin.value("SET", key, 1)
+                admin.value("ACL", "SETUSER", "worker", "resetkeys", "~last", "~__key*", "~set")
+                for key in "app:2", "last":
+                    admin.value("SET", key, 1)
+                for key in b"app:1", b"seen", b"last":
+                    check(parse(by_event.raw())[2] == key, f"it hears of {key}, and of no key that it may not read")
+                    check(parse(by_key.raw())[2] == b"__keyspace@0__:" + key, "in both kinds of channels")
+
+
+def the_connections_of_one_user_are_ended(build):
+    with Cluster(build, 1) as cluster:
+        begin(cluster)
+        node = cluster.nodes[0]
+        with Resp(node.client_port) as admin:
+            for name in "worker", "Default":
+                admin.value("ACL", "SETUSER", name, "on", ">pw", "+@connection", "+acl|whoami")
+            with log_in(node) as worker, log_in_to(node.client_port, "Default") as other, node.connect() as text:
+                text.ask(b"login worker pw\r\n")
+                check(other.value("ACL", "WHOAMI") == b"Default", "a name in other letters is another user")
+                admin.value("CLIENT", "KILL", "USER", "default")
+                check(not is_closed(worker) and not is_closed(other), "other users stay")
+                check(admin.value("CLIENT", "KILL", "USER", "worker") == 2, "those of the user go")
+                check(is_closed(worker) and text.at_end() and not is_closed(other), "whatever they speak")
+            check(refusal(admin, "CLIENT", "KILL", "USER", "Worker") == "ERR No such user 'Worker'", "a mistyped name")
+
+
+def all_that_is_denied_is_in_the_log(build):
+    with Cluster(build, 3) as cluster:
+        begin(cluster)
+        leader, follower = cluster.leader(), cluster.followers()[0]
+        with Resp(leader.client_port) as admin:
+            admin.value("ACL", "SETUSER", "worker", "on", ">pw", "~job:*", "+@all", "-getdel", "-config", "-exec", "-@admin")
+
+            def logged():
+                entries = [dict(zip(entry[::2], entry[1::2])) for entry in admin.value("ACL", "LOG")]
+                admin.value("ACL", "LOG", "RESET")
+                return [b" ".join(entry[name] for name in (b"username", b"reason", b"context", b"object")).decode()
+                        for entry in entries]
+
+            for node, command, entry in [
+                    (leader, ("EVAL", "return redis.call('GET', 'other')", 0), "key lua other"),
+                    (follower, ("EVAL", "redis.pcall('GETDEL', 'job:1')", 0), "command lua getdel"),
+                    (follower, ("EVAL", "redis.pcall('PUBLISH', 'news', 'x')", 0), "channel lua news"),
+                    (leader, ("CONFIG", "get", "port"), "command toplevel config|get"), (leader, ("EXEC",), "command toplevel exec")]:
+                with log_in(node) as worker:
+                    worker.ask(*command)
+                check(logged() == [f"worker {entry}"], f"{command} is there, at the node that has run it")
+            with leader.connect() as text:
+                text.ask(b"login worker pw\r\n")
+                for line, entry in [(b"get other", "key toplevel other"), (b"transfer 0", "command toplevel transfer"),
+                                    (b"login worker x", "auth toplevel AUTH")]:
+                    text.ask(line + b"\r\n")
+                    check(logged() == [f"worker {entry}"], f"{line} is there")
+
+
 def raftkv_manages_them(build):
     with Cluster(build, 1) as cluster:
         begin(cluster)
@@ -317,15 +430,18 @@ def raftkv_manages_them(build):
 
         file = cluster.directory / "users.acl"
         for wrong, said in [
-                ("user zoe on >z +gte", "line 3: Unknown command"), ("zoe on", "line 3: a line begins with `user`"),
-                ("user zoe on (~x +get)", "line 3: There are no selectors"), ("user worker on", "line 3: this user is there twice"),
+                ("user zoe on >z +gte", "line 3: '+gte': Unknown command"), ("zoe on", "line 3: a line begins with `user`"),
+                ("user zoe on (~x +get)", "line 3: '(~x': There are no selectors"), ("user worker on", "line 3: this user is there twice"),
+                ("user zoe on ~* ~z:*", "line 3: '~z:*': Adding a pattern after"), ("user zoe &* &z", "line 3: '&z': Adding a"),
+                ("user zoe <secret", "line 3: '<': The password you are trying to remove"), ("user zoe db=1", "line 3: 'db=1'"),
+                (f"user zoe ~{'a' * 9000} ~{'b' * 9000}", "more than 16384 bytes"),
                 ("user zoe on >\udce4", "line 3: it is no UTF-8")]:
             file.write_text(f"user worker off\n\n{wrong}\n", errors="surrogateescape")
             done = call(cluster, "user", "import", str(file))
             check(done.returncode == 64 and f"{said}" in done.stderr.decode(), f"{wrong}: {done}")
         check(answer(cluster, "user", "list") == before, "nothing has changed")
         # Who is logged in as the default user can make those after it too.
-        text = "user default off\r\nuser worker on >ä ~* +get\r\nuser zoe on >z ~* &* +@all -debug sanitize-payload\r\n"
+        text = "user default off\r\nuser worker on >ä ~* +get\r\nuser zoe on >z ~* &* alldbs +@all -debug sanitize-payload\r\n"
         for i, encoding in enumerate(("utf-8", "utf-8-sig", "utf-16")):
             file.write_bytes(text.encode(encoding))
             login = {"RAFTKV_USER": "zoe", "RAFTKV_PASSWORD": "z"} if i > 0 else {}
@@ -361,55 +477,78 @@ def the_users_of_the_manual_may_what_their_clients_need(build):
             check(b"+switch-master" in client.raw(), "and it hears of the next leader")
 
 
-RULES = ["on", "+@all", "-@all", "+@read", "-@read", "+@write", "-@write", "+@hash", "-@set", "+@sortedset", "-@fast", "+@slow",
-         "-@dangerous", "+@dangerous", "+@admin", "-@admin", "+@keyspace", "-@string", "+@blocking", "+@connection",
-         "+@stream", "+@list", "+get", "-get", "+set", "-set", "+config|get", "-config|resetstat", "+config", "-acl|whoami",
-         "+getdel", "-copy", "~*", "resetkeys", "~k*", "%R~k1", "%W~k2", "%RW~k3", "~k[1-2]", "&*", "resetchannels", "&c*",
-         "+eval", "-eval", "+object", "+client|getname", "-client|getname", "nopass", "+nonsense", "nonsense", "%X~k", ">pw",
-         "<wrong", "#12", "+xreadgroup", "-@slow",
-         "-debug", "+cluster|info", "+@geo", "clearselectors", "sanitize-payload"]
-TRIED = [("GET", "k1"), ("GET", "x"), ("SET", "k1", "1"), ("SET", "k2", "1"), ("SET", "k3", "1", "GET"), ("GETDEL", "k3"), ("STRLEN", "k2"),
-         ("COPY", "k1", "k2"), ("RENAME", "k3", "k2"), ("MGET", "k1", "k2"), ("MSET", "k1", "1", "x", "2"), ("INCR", "k2"),
-         ("HSET", "k1h", "f", "v"), ("HGETALL", "k1h"), ("SADD", "k2s", "m"), ("SUNIONSTORE", "k2s", "k1s"),
-         ("ZADD", "k3z", "1", "m"), ("ZRANGE", "k3z", "0", "-1"), ("LPUSH", "k1l", "e"), ("BLPOP", "k1l", "0.01"), ("LMOVE", "k1l", "k2l", "LEFT", "LEFT"),
-         ("XADD", "k1x", "*", "f", "v"), ("XREAD", "STREAMS", "k1x", "0"), ("XINFO", "STREAM", "k1x"), ("OBJECT", "ENCODING", "k1"), ("TYPE", "x"),
-         ("DBSIZE",), ("CONFIG", "GET", "port"), ("CONFIG", "RESETSTAT"), ("CLIENT", "GETNAME"), ("CLIENT", "LIST"), ("ACL", "WHOAMI"),
-         ("ACL", "USERS"), ("PUBLISH", "c1", "x"), ("PUBLISH", "d", "x"), ("EVAL", "return 1", "1", "k1"), ("EVAL", "return 1", "0"),
-         ("WATCH", "k1"), ("TIME",), ("PING",), ("INFO", "server"), ("ROLE",), ("DEL", "k1"), ("EXPIRE", "k2", "100"), ("SETBIT", "k2b", "1", "1"),
-         ("BITOP", "NOT", "k2b", "k1"), ("XGROUP", "CREATE", "k1x", "g", "0"), ("MEMORY", "USAGE", "k1"), ("KEYS", "*")]
+KEY_RULES = ["~*", "%R~*", "%W~*", "resetkeys", "~k*", "%R~k*", "%W~k*", "%R~?1", "%W~?1", "%W~?2", "%RW~?3", "~k[1-2]", "%R~[hlz]*",
+             "%W~[hsx]*", "%W~[lz]*", "%R~[sx]*", "%X~k", "&*", "resetchannels", "&c*"]
+OTHER_RULES = ["on", "+@all", "-@all", "nopass", "+nonsense", "nonsense", ">pw", "<wrong", "#12", "clearselectors", "sanitize-payload",
+               "+select|0", "-select|1", "+get|", "-get|k1", "+get|k1|k2", "+debug|sleep", "-debug|sleep", "+@geo|x", "-@read|get"]
+# What `Draw` does not come to.
+TRIED = [line.split() for line in """
+BLPOP l1 0.001 | BRPOP l1 l2 0.001 | BLMOVE l1 l2 LEFT LEFT 0.001 | BRPOPLPUSH l1 l2 0.001 | BZPOPMIN z1 0.001 | BZPOPMAX z2 0.001
+BLMPOP 0.001 2 l1 l2 LEFT | BZMPOP 0.001 1 z1 MIN | GETEX k1 | ZADD z1 INCR 1 m | ZINCRBY z1 1 m | INCR k1 | PUBLISH c1 x
+PUBLISH d x | SPUBLISH d x | EVAL return 1 k1 | EVAL_RO return 1 k1 | WATCH k1 | TIME | INFO server | ROLE | WAIT 0 0 | COMMAND
+MEMORY USAGE k1 | OBJECT ENCODING k1 | OBJECT REFCOUNT k2 | CONFIG GET port | XINFO STREAM x1 | XGROUP CREATE x1 g 0
+""".strip().replace("\n", "|").split("|")]
+OF_ALL_KEYS = ("FLUSHALL", "FLUSHDB", "SWAPDB", "RANDOMKEY")  # these differ, as the manual says
 
 
 def rights_are_those_of_redis(build):
-    """The same rules at both, in any order: each command is allowed at both, or denied at both."""
+    """The same rules at both, in any order: both take a rule or refuse it, and allow a command or deny it."""
     if shutil.which("redis-server") is None:
         print("  left out: there is no redis-server")
         return
-    draw = random.Random(os.environ.get("RAFTKV_TEST_KEY", "1"))
+    commands = Draw(os.environ.get("RAFTKV_TEST_KEY", "1"))
+    draw = commands.random
     with Cluster(build, 1) as cluster, Redis(free_ports(1)[0]) as redis:
         begin(cluster)
-        ports = (cluster.nodes[0].client_port, redis.port)
-        admins = [Resp(port) for port in ports]
-        categories = [{name.decode(): {category for category in list(map(str, row))}
-                       for name, row in ((row[0], row[6]) for row in admin.value("COMMAND"))} for admin in admins]
-        containers = {row[0].decode() for row in admins[1].value("COMMAND") if row[9]}
-        others = {name: categories[0][name] ^ categories[1][name]
-                  for name in set(categories[0]) & set(categories[1]) - containers}
+        ours, theirs = admins = [Resp(port) for port in (cluster.nodes[0].client_port, redis.port)]
+        our_rows, rows = ({row[0].decode(): row for row in admin.value("COMMAND")} for admin in admins)
+        others = {name: set(our_rows[name][6]) ^ set(row[6]) for name, row in rows.items() if name in our_rows and not row[9]}
         check(not any(others.values()), f"categories: {({name: more for name, more in others.items() if more})}")
-        for i in range(60):
-            rules = ["reset", "on", ">pw", *(draw.choice(RULES) for _ in range(draw.randint(1, 9)))]
+        subcommands = {sub[0].decode(): sub[1] for _, row in sorted(rows.items()) for sub in sorted(row[9])}
+        categories = ["@" + name.decode() for name in theirs.value("ACL", "CAT")]
+        # Enough words for each subcommand, and wrong ones where it would change something. TRIED has those with keys.
+        left_out = ("acl|setuser", "client|reply", "pubsub|help", "x", "object|e", "object|r", "memory|u")
+        words = [[*name.split("|"), *["-"] * (abs(arity) - 2)] for name, arity in subcommands.items()
+                 if name.split("|")[0] in our_rows and not name.startswith(left_out)]
+
+        def set_rules(*rules):
             for rule in rules:
                 said = [refusal(admin, "ACL", "SETUSER", "one", rule) for admin in admins]
-                check((said[0] is None) == (said[1] is None), f"{rule} after {rules}: {said}")
-            clients = [log_in_to(port, "one") for port in ports]
-            for command in TRIED:
-                said = ["NOPERM" in (refusal(client, *command) or "") for client in clients]
-                check(said[0] == said[1], f"{command} with {rules}: denied by raftkv, by redis: {said}")
-            for client in clients:
-                client.close()
+                check((said[0] is None) == (said[1] is None), f"{rule} of {rules}: {said}")
+
+        def compare(rules, tried):
+            set_rules("reset", "on", ">pw", *rules)
+            # Redis says what it would do. Wrong arguments are refused here before their keys are looked at.
+            verdicts = theirs.ask_all([["ACL", "DRYRUN", "one", *command] for command in tried])
+            with log_in_to(cluster.nodes[0].client_port, "one") as client:
+                for command, verdict, said in zip(tried, verdicts, client.ask_all(tried)):
+                    if not verdict.startswith(b"-") and not (said.startswith(b"-ERR") and b" key" in verdict):
+                        check(said.startswith(b"-NOPERM") == (verdict != b"+OK\r\n"), f"{command} with {rules}: {said}, {verdict}")
+
+        def some_commands(count):
+            """Without the empty key: in Redis, `%R~*` does not match it."""
+            drawn = (commands.command() for _ in range(count))
+            return [command for command in drawn
+                    if command[0] not in ("SELECT", "EVAL", *OF_ALL_KEYS) and len(command) < 100 and "" not in command]
+
+        for sign in "+-":
+            set_rules(*(sign + name + end for name in subcommands for end in ("", "x", "|x")), *OTHER_RULES, "reset")
+        for category in categories:
+            compare(["~*", "&*", "+" + category], words + TRIED)
+        for rules in ["%R~*"], ["%W~*"], ["%R~*", "%W~*"], ["%R~*", "%W~?*"]:
+            compare(["+@all", *rules], TRIED + some_commands(1500))
+        for _ in range(60):
+            names = [draw.choice("+-") + draw.choice(draw.choice([categories, categories, sorted(rows), list(subcommands)]))
+                     for _ in range(draw.randint(0, 6))]
+            rules = names + draw.sample(KEY_RULES, draw.randint(0, 5)) + draw.sample(OTHER_RULES, 2)
+            draw.shuffle(rules)
+            compare([draw.choice(["+@all", "-@all"]), *rules], words + TRIED + some_commands(50))
 
 
 if __name__ == "__main__":
     run(each_node_holds_them_to_their_rights, they_are_kept, a_right_ends_everywhere_at_once,
         a_follower_asks_before_it_answers_by_itself, nobody_locks_out_the_operator, an_open_node_says_so,
-        nobody_keeps_what_was_taken_away, raftkv_manages_them, the_users_of_the_manual_may_what_their_clients_need,
-        rights_are_those_of_redis)
+        nobody_keeps_what_was_taken_away, our_own_commands_give_no_more_than_those_of_redis,
+        nothing_is_done_in_a_database_that_was_not_chosen, a_user_hears_the_events_of_its_keys,
+        the_connections_of_one_user_are_ended, all_that_is_denied_is_in_the_log, raftkv_manages_them,
+        the_users_of_the_manual_may_what_their_clients_need, rights_are_those_of_redis)

@@ -1,6 +1,7 @@
 /* CLIENT: information about the connections that speak RESP to this node, and ways to end them. */
 #include <inttypes.h>
 #include <stdio.h>
+#include <string.h>
 
 #include "server/base/buffer.h"
 #include "server/client/connection.h"
@@ -180,17 +181,27 @@ static enum step list(struct client *client, const struct command_input *input)
 }
 
 struct victims {
-    const struct kv_argument *address, *own_address; /* NULL: any */
-    int64_t id;                                      /* 0: any */
+    const struct kv_argument *address, *own_address, *user; /* NULL: any */
+    int64_t id;                                             /* 0: any */
     int type;
-    bool with_itself, matches_none;
+    bool with_itself;
 };
+
+/* Whichever protocol it speaks. */
+static bool is_of_user(const struct client *client, const struct kv_argument *user)
+{
+    const char *name = client_user(client);
+
+    return client->is_open && !client->is_ending && !client_is_stream(client) &&
+           strlen(name) == user->size && memcmp(name, user->bytes, user->size) == 0;
+}
 
 static bool is_victim(const struct victims *victims, const struct client *client)
 {
     char address[ADDRESS_SIZE], own_address[ADDRESS_SIZE];
 
-    if (!is_there(client) || victims->matches_none || !is_of_type(client, victims->type))
+    if (!(victims->user != NULL ? is_of_user(client, victims->user) : is_there(client)) ||
+        !is_of_type(client, victims->type))
         return false;
     if (victims->id != 0 && (uint64_t)victims->id != client_id(client))
         return false;
@@ -230,7 +241,7 @@ static const char *choose_victims(const struct kv_argument *filter, const struct
     else if (argument_is(filter, "laddr"))
         victims->own_address = value;
     else if (argument_is(filter, "user"))
-        victims->matches_none |= !argument_is(value, "default");
+        victims->user = value;
     else if (argument_is(filter, "skipme") &&
              (argument_is(value, "yes") || argument_is(value, "no")))
         victims->with_itself = argument_is(value, "no");
@@ -239,6 +250,15 @@ static const char *choose_victims(const struct kv_argument *filter, const struct
     else if (!argument_number(value, &victims->id) || victims->id < 1)
         return "ERR client-id should be greater than 0";
     return NULL;
+}
+
+static enum step refuse_user(struct client *client, const struct kv_argument *name)
+{
+    char error[160];
+
+    snprintf(error, sizeof error, "ERR No such user '%.*s'",
+             name->size > 128 ? 128 : (int)name->size, (const char *)name->bytes);
+    return refuse(client, error);
 }
 
 /* CLIENT KILL address | [ID id] [ADDR address] [LADDR address] [TYPE type] [USER name] [SKIPME yes|no] */
@@ -259,6 +279,9 @@ static enum step kill_clients(struct client *client, const struct command_input 
         if (error != NULL)
             return refuse(client, error);
     }
+    if (victims.user != NULL && !rights_is_default(victims.user) &&
+        users_find(&client->clients->users, victims.user) == NULL)
+        return refuse_user(client, victims.user);
     session_say_number(client, end_all(client, &victims));
     return STEP_DONE;
 }
