@@ -383,8 +383,8 @@ static const struct opcode opcodes[KV_OPCODE_PLACES] = {
     CHANGE(SET_USER)      = { "acl_setuser", 4, 1, 0, 1, KV_USER_WORDS_MAX + 1, { 0 }, 0, OF_USERS,
                               cost_users, .carry_out = job_set_user,
                               .is_proper = job_users_are_proper },
-    CHANGE(DELETE_USERS)  = { "acl_deluser", 4, 1, 0, 1, KV_USER_WORDS_MAX, { 0 }, 0, OF_USERS,
-                              cost_users, .carry_out = job_delete_users,
+    CHANGE(DELETE_USERS)  = { "acl_deluser", 4, 1, 0, 1, KV_USER_WORDS_MAX, { 0 }, KV_KEEP_DEFAULT,
+                              OF_USERS, cost_users, .carry_out = job_delete_users,
                               .is_proper = job_users_are_proper },
 
     READ(GET)         = { "get", 3, 1, 1, 1, 1, { 0 }, 0, OF_STRINGS, cost_get, .answer = job_get },

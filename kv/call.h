@@ -397,6 +397,9 @@ uint32_t kv_opcode_level(uint32_t opcode);
 #define KV_BY_NAME 0x1000u
 #define KV_COUNT_CHANGED 0x0400u /* KV_CALL_ZADD */
 #define KV_ADD_SCORE 0x1000u
+/* KV_CALL_DELETE_USERS, from feature level 5 on: the default user is stored in the place of the last
+ * one. So the store shows for ever that there have been users. */
+#define KV_KEEP_DEFAULT 0x0001u
 #define KV_MAKE_STREAM 0x0001u /* KV_CALL_XGROUP */
 #define KV_NO_PENDING 0x0001u  /* KV_CALL_XREADGROUP */
 /* KV_CALL_XREAD: if there is nothing, an array of the ids after which to read on, 16 bytes each. */

@@ -190,6 +190,15 @@ void job_set_user(struct kv *kv, const struct job *job)
     job_scratch_release(users, rights, room);
 }
 
+static void store_default(struct kv *users)
+{
+    const struct kv_argument name = TEXT(KV_DEFAULT_USER), rights = TEXT(KV_DEFAULT_RIGHTS);
+    struct found user;
+
+    (void)job_find(users, &name, &user);
+    job_write(users, &user.place, &(struct content){ .value = rights.bytes, .size = rights.size });
+}
+
 void job_delete_users(struct kv *kv, const struct job *job)
 {
     struct kv *users = kv_database_of(kv, KV_USERS);
@@ -205,6 +214,8 @@ void job_delete_users(struct kv *kv, const struct job *job)
         job_remove(users, &user.place);
         count++;
     }
+    if (count > 0 && users->keys == 0 && (job->call->options & KV_KEEP_DEFAULT) != 0)
+        store_default(users);
     job_tell_number(job, count);
     if (count > 0)
         tell_change(kv);

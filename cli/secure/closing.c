@@ -300,7 +300,21 @@ enum closing closing_print(FILE *file, const struct survey *survey, bool is_plai
                     "  From then on, raftkv needs these two options too.\n");
         return CLOSING_GOES_ON;
     }
+    const uint64_t by_certificates =
+        nodes.members & cluster_find_open(survey, "guard", "certificates");
+    const uint64_t old = nodes.members & cluster_find(survey, "version", "0.2.0");
+    if (by_certificates != 0 && old != 0) {
+        (void)fprintf(file, "All connections are encrypted.\n\n");
+        print_nodes(file, &nodes, old,
+                    ": in this version, the certificate of a user who is off or deleted has the "
+                    "rights of `default`.\n"
+                    "  Upgrade, or switch that user off:\n"
+                    "    raftkv user set default off\n");
+        return CLOSING_GOES_ON;
+    }
     (void)fprintf(
         file, "The cluster is closed: all connections are encrypted, and clients must log in.\n");
+    if (by_certificates != 0)
+        (void)fprintf(file, "  Until the first user is made, each certificate has all rights.\n");
     return CLOSING_DONE;
 }

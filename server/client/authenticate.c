@@ -145,38 +145,73 @@ bool clients_are_open(const struct clients *clients)
     return clients->limits.passwords == NULL && clients_is_default_open(clients);
 }
 
-void client_begin_as_default(struct client *client)
+/* -- Certificates ------------------------------------------------------------------------------ */
+
+/* False: the other side has shown no certificate that names anybody. `tls` may be NULL. */
+static bool find_name(const struct tls *tls, char text[TLS_USER_MAX], struct kv_argument *name)
 {
-    client->is_trusted = clients_are_open(client->clients);
-    client->rights = client->clients->users.fallback;
-    client->proof = 0;
-    if (client->tls != NULL)
-        client->tls->is_certified = false;
+    if (tls == NULL || !tls_user(tls, text))
+        return false;
+    *name = (struct kv_argument){ (const uint8_t *)text, (uint32_t)strlen(text) };
+    return true;
 }
 
-/* The rights of the user whom the other side's certificate names; NULL: it names none who may log
- * in. */
+/* The rights of the user whom the certificate names; NULL: it names none who may log in. */
 static const struct rights *find_certified(const struct clients *clients, const struct tls *tls)
 {
-    char name[TLS_USER_MAX];
+    char text[TLS_USER_MAX];
+    struct kv_argument name;
+    const struct rights *rights =
+        find_name(tls, text, &name) ? users_find(&clients->users, &name) : NULL;
 
-    if (!tls_user(tls, name))
-        return NULL;
-    const struct kv_argument user = { (const uint8_t *)name, (uint32_t)strlen(name) };
-    const struct rights *rights = users_find(&clients->users, &user);
     return rights != NULL && rights->is_on ? rights : NULL;
 }
 
-void client_log_in_by_certificate(struct client *client)
+/* Whether the certificate was made for somebody else than `default`. `raftkv` shows that of the
+ * nodes, where it can read their key. */
+static bool is_guest(const struct tls *tls)
 {
-    const struct rights *rights =
-        client->tls == NULL ? NULL : find_certified(client->clients, client->tls->tls);
+    char text[TLS_USER_MAX];
+    struct kv_argument name;
 
-    if (rights == NULL)
-        return;
-    client->rights = rights;
-    client->is_trusted = client->tls->is_certified = true;
+    return tls != NULL && tls_shows_other(tls) &&
+           !(find_name(tls, text, &name) && rights_is_default(&name));
 }
+
+/* Where certificates are required, they alone keep strangers from an open `default`. So once there are
+ * users, no certificate leads there: else to switch its user off, or to delete it, would give it all
+ * rights. The last user leaves `default` behind in the store (KV_KEEP_DEFAULT). */
+static bool is_open_to(const struct clients *clients, const struct tls *tls)
+{
+    return clients_are_open(clients) && (clients->users.count == 0 || !is_guest(tls));
+}
+
+static const struct tls *tls_of(const struct client *client)
+{
+    return client->tls == NULL ? NULL : client->tls->tls;
+}
+
+static void become_default(struct client *client)
+{
+    client->is_trusted = is_open_to(client->clients, tls_of(client));
+    client->rights = client->clients->users.fallback;
+    client->proof = is_guest(tls_of(client)) ? RIGHTS_PROOF_GUEST : RIGHTS_PROOF_NONE;
+}
+
+void client_begin_login(struct client *client)
+{
+    const struct rights *rights = find_certified(client->clients, tls_of(client));
+
+    if (rights == NULL) {
+        become_default(client);
+        return;
+    }
+    client->is_trusted = true;
+    client->rights = rights;
+    client->proof = RIGHTS_PROOF_CERTIFICATE;
+}
+
+/* -- Logins ------------------------------------------------------------------------------------ */
 
 /* What comes of a password. */
 struct login {
@@ -186,7 +221,8 @@ struct login {
 };
 
 /* PasswordFile lets in whoever knows a password of it, whatever the users are: so nobody can lock out
- * the operators. */
+ * the operators. A `default` without a password accepts none: those to whom it is open are not
+ * judged. */
 static bool accept(const struct clients *clients, const struct kv_argument *user,
                    const struct kv_argument *password, struct login *login)
 {
@@ -200,7 +236,8 @@ static bool accept(const struct clients *clients, const struct kv_argument *user
         return true;
     }
     login->rights = rights;
-    return rights != NULL && rights_accept(rights, password, &login->proof);
+    return rights != NULL && (rights->needs_password || !is_default) &&
+           rights_accept(rights, password, &login->proof);
 }
 
 static enum password_verdict judge(struct clients *clients, const char *from,
@@ -244,8 +281,8 @@ enum password_verdict client_authenticate(struct client *client, const struct kv
 
     if (user == NULL)
         user = &default_name;
-    if (rights_is_default(user) && clients_are_open(client->clients)) {
-        client_begin_as_default(client);
+    if (rights_is_default(user) && is_open_to(client->clients, tls_of(client))) {
+        become_default(client);
         return PASSWORD_RIGHT;
     }
     const enum password_verdict verdict =
@@ -259,8 +296,6 @@ enum password_verdict client_authenticate(struct client *client, const struct kv
         client->rights = login.rights;
         client->proof = login.proof;
         client->is_trusted = true;
-        if (client->tls != NULL)
-            client->tls->is_certified = false;
     }
     return verdict;
 }
@@ -269,13 +304,12 @@ enum password_verdict client_authenticate(struct client *client, const struct kv
 
 enum clients_admission clients_admit(struct clients *clients, struct clients_visitor *visitor)
 {
-    const struct rights *certified =
-        visitor->tls == NULL ? NULL : find_certified(clients, visitor->tls);
+    const struct rights *certified = find_certified(clients, visitor->tls);
     const struct kv_argument *user = visitor->user;
     struct login login;
 
     visitor->answer_ns = 0;
-    if (clients_are_open(clients) && rights_may_watch(clients->users.fallback))
+    if (is_open_to(clients, visitor->tls) && rights_may_watch(clients->users.fallback))
         return CLIENTS_ADMITTED;
     if (certified != NULL && rights_may_watch(certified))
         return CLIENTS_ADMITTED;

@@ -139,7 +139,7 @@ struct client *client_new(struct clients *clients)
     client->id = client->request_number = ++clients->request_numbers;
     client->stalled_ns = clients->now_ns;
     client->is_open = true;
-    client_begin_as_default(client);
+    client_begin_login(client);
     list_append(&clients->all, &client->in_all);
     return client;
 }

@@ -148,9 +148,9 @@ void clients_change_users(struct clients *clients, const struct kv *kv);
 bool clients_are_open(const struct clients *clients);
 /* The same by the user `default` alone, whatever PasswordFile is. */
 bool clients_is_default_open(const struct clients *clients);
-/* Whether a user has the rights with this mark now (redis/rights.h); `rights`: set to them. */
+/* Whether a user still has the rights with this mark (redis/rights.h); `rights`: set to them. */
 struct rights;
-bool clients_have_rights(const struct clients *clients, uint32_t mark,
+bool clients_have_rights(const struct clients *clients, uint64_t mark,
                          const struct rights **rights);
 
 /* Whether somebody who asks at another port may read facts about this node. Who could read them here
@@ -223,7 +223,7 @@ void client_note_refused(const struct client *client, const struct kv_argument *
 void client_note_limit(const struct client *client, const struct kv_call *call, const char *error);
 
 /* The mark of the rights of its user. */
-uint32_t client_rights_mark(const struct client *client);
+uint64_t client_rights_mark(const struct client *client);
 
 /* No other connection of this process ever has the same. */
 uint64_t client_id(const struct client *client);

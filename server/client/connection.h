@@ -56,7 +56,7 @@ struct client {
     uint64_t reserved_bytes;   /* estimated size of the replies of pending reads */
     uint64_t over_limit_bytes; /* size of a value in the output that exceeds this node's limits */
     uint32_t outstanding;
-    uint32_t proof; /* of its password (redis/rights.h); 0: none */
+    uint32_t proof; /* by what it has logged in (redis/rights.h) */
 
     uint64_t deadline_ns; /* while on `unfinished` or `lingering` */
     /* Since when it is on `stalled`, or until when it is delayed; at first: when it connected. */
@@ -285,10 +285,9 @@ enum password_verdict {
 enum password_verdict client_authenticate(struct client *client, const struct kv_argument *user,
                                           const struct kv_argument *password);
 const char *client_user(const struct client *client);
-/* If the client has shown a certificate, and that names a user who may log in, it is that user. */
-void client_log_in_by_certificate(struct client *client);
-/* Makes it a client that has sent no password yet. */
-void client_begin_as_default(struct client *client);
+/* Makes it a client that has sent no password yet: the user whom its certificate names; else
+ * `default`, if that is open to it; else one that has to log in. */
+void client_begin_login(struct client *client);
 /* Ends the delay of all connections that were delayed until `until_ns` or earlier. */
 void clients_release_delayed(struct clients *clients, uint64_t until_ns);
 

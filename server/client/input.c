@@ -205,7 +205,7 @@ enum step input_offer(struct client *client, const struct request *request)
     if (!client->is_trusted || request->type == REQUEST_AUTH)
         return ask_for_password(client, request);
     struct request offered = *request;
-    if (!client_is_stream(client) && client_rights_mark(client) != RIGHTS_MARK_OPEN)
+    if (!client_is_stream(client))
         offered.rights = client_rights_mark(client);
     return offer(client, &offered);
 }
@@ -328,7 +328,7 @@ static enum step begin_protocol(struct client *client, const uint8_t *bytes, siz
         return STEP_NEEDS;
     }
     client->has_protocol = true;
-    client_log_in_by_certificate(client);
+    client_begin_login(client); /* its certificate is known by now */
     if (speaks == SESSION_RESP && !session_begin(client))
         return STEP_ENDS;
     return limits->needs_tls && client->tls == NULL ? refuse_plain(client) : STEP_DONE;

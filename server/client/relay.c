@@ -41,9 +41,10 @@ void relay_encode_request(const struct relay_request *request, uint8_t *bytes)
     bytes[5] = request->may_be_held ? 2 : 0;
     store_u16(bytes + 6, 0);
     store_u32(bytes + 8, (uint32_t)request->size - RELAY_REQUEST_SIZE);
-    store_u32(bytes + 12, request->rights);
+    store_u32(bytes + 12, (uint32_t)request->rights);
     store_u64(bytes + 16, request->term);
-    store_u64(bytes + 24, 0);
+    store_u32(bytes + 24, 0);
+    store_u32(bytes + 28, (uint32_t)(request->rights >> 32));
     if (request->call != NULL)
         kv_call_encode(request->call, bytes + RELAY_REQUEST_SIZE);
 }
@@ -53,10 +54,10 @@ static bool is_request_header(const uint8_t *bytes)
     const uint32_t call_size = load_u32(bytes + 8);
 
     if (call_size > RELAY_CALL_SIZE_MAX || load_u32(bytes) != RELAY_REQUEST_SIZE + call_size ||
-        (bytes[5] != 0 && bytes[5] != 2) || load_u16(bytes + 6) != 0 || load_u64(bytes + 24) != 0)
+        (bytes[5] != 0 && bytes[5] != 2) || load_u16(bytes + 6) != 0 || load_u32(bytes + 24) != 0)
         return false;
     if (bytes[4] == WIRE_INDEX)
-        return call_size == 0 && load_u32(bytes + 12) == 0;
+        return call_size == 0 && load_u32(bytes + 12) == 0 && load_u32(bytes + 28) == 0;
     return (bytes[4] == WIRE_CALL || bytes[4] == WIRE_SCRIPT) && load_u64(bytes + 16) == 0;
 }
 
@@ -76,7 +77,7 @@ enum relay_status relay_decode_request(const uint8_t *bytes, size_t size, struct
                 : bytes[4] == WIRE_SCRIPT ? REQUEST_SCRIPT
                                           : REQUEST_CALL,
         .may_be_held = bytes[5] == 2,
-        .rights = load_u32(bytes + 12),
+        .rights = load_u32(bytes + 12) | (uint64_t)load_u32(bytes + 28) << 32,
         .term = load_u64(bytes + 16),
     };
     if (request->type == REQUEST_INDEX)

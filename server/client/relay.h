@@ -8,9 +8,11 @@
  *     5      1    2: it may be held; else 0       2      1    error
  *     6      2    0; reserved for a database      3      1    form of the piece: enum kv_form
  *     8      4    size of the call                4      4    size of the bytes after the header
- *     12     4    mark of rights (rights.h)      8      8    number
- *     16     16   0; reserved for an identity     16     8    0
- *     32     …    the call (kv/call.h)            24     …    bytes, or an error text with its NUL
+ *     12     4    mark of rights (rights.h)       8      8    number
+ *     16     12   0; reserved for an identity     16     8    0
+ *     28     4    the mark's proof; 0 below       24     …    bytes, or an error text with its NUL
+ *                 feature level 5
+ *     32     …    the call (kv/call.h)
  *
  * A request for an index has the term of the asking node at offset 16, in 8 bytes; 0: unknown.
  * Numbers are little-endian. Answers come in the order of the requests. The last piece of each
@@ -27,7 +29,7 @@
 struct relay_request {
     uint8_t type;
     bool may_be_held;
-    uint32_t rights;
+    uint64_t rights;
     uint64_t term;              /* of a request for an index */
     const struct kv_call *call; /* of any other; borrowed */
     size_t size;

@@ -50,7 +50,7 @@ struct request {
     struct kv_call call; /* its arguments are valid only during on_request() */
     struct kv_cost cost; /* of the call; `told` is 0 if it is not known (client.h, value_size) */
     /* The mark of the rights by which the client's node has allowed it (redis/rights.h). */
-    uint32_t rights;
+    uint64_t rights;
     uint64_t term;    /* INDEX: the term of the node that asks; 0: unknown */
     uint64_t wait_ms; /* WAIT: at most so long; 0: for ever */
 

@@ -33,7 +33,6 @@ struct encryption {
     struct tls *tls;
     size_t unsent, memory; /* as counted in those of all clients */
     bool is_shaking;       /* the handshake is not over */
-    bool is_certified;     /* the client is the user whom its certificate names */
 };
 
 /* Like the functions of os.h on the client's socket, or those of tls.h. */

@@ -10,11 +10,14 @@ static uint32_t mark_of(const struct rights *rights)
     return rights == NULL ? RIGHTS_MARK_OPEN : rights->mark;
 }
 
-/* Before there can be users, requests have no mark. */
-uint32_t client_rights_mark(const struct client *client)
+/* Before there can be users, requests have no mark. Nodes of the previous release refuse a proof. */
+uint64_t client_rights_mark(const struct client *client)
 {
-    return client->clients->level >= ENTRY_LEVEL_DATABASES ? mark_of(client->rights)
-                                                           : RIGHTS_MARK_OPEN;
+    const uint32_t level = client->clients->level;
+
+    if (level < ENTRY_LEVEL_DATABASES)
+        return RIGHTS_MARK_OPEN;
+    return mark_of(client->rights) | (level < ENTRY_LEVEL_0_3 ? 0 : (uint64_t)client->proof << 32);
 }
 
 const char *client_user(const struct client *client)
@@ -22,7 +25,7 @@ const char *client_user(const struct client *client)
     return client->rights == NULL ? KV_DEFAULT_USER : client->rights->name;
 }
 
-bool clients_have_rights(const struct clients *clients, uint32_t mark, const struct rights **rights)
+bool clients_have_rights(const struct clients *clients, uint64_t mark, const struct rights **rights)
 {
     return users_have(&clients->users, mark, rights);
 }
@@ -118,26 +121,36 @@ static void change_rights(struct client *client)
 
 /* Who is in by a password that is none any more is logged out too: perhaps it was given to a node
  * that did not know of the change yet. So is who needed none. */
+static const struct rights *find_rights(const struct client *client)
+{
+    const struct users *users = &client->clients->users;
+    const char *text = client_user(client);
+    const struct kv_argument name = { (const uint8_t *)text, (uint32_t)strlen(text) };
+    const struct rights *rights = users_find(users, &name);
+
+    if (rights == NULL && !rights_is_default(&name))
+        return &rights_of_nobody;
+    return users_let_in(users, rights, client->proof) ? rights : &rights_of_nobody;
+}
+
 static void look_up_again(struct client *client)
 {
-    const char *name = client_user(client);
-    const struct kv_argument argument = { (const uint8_t *)name, (uint32_t)strlen(name) };
     const uint32_t before = mark_of(client->rights);
 
     if (client->rights == &rights_of_file || client_is_stream(client))
         return;
     if (!client->is_trusted) {
-        client_begin_as_default(client);
-        client_log_in_by_certificate(client); /* that may name a new user */
+        client_begin_login(client); /* its certificate may name a new user */
         return;
     }
-    client->rights = users_find(&client->clients->users, &argument);
-    if (client->rights == NULL ? strcmp(name, KV_DEFAULT_USER) != 0
-        : client->tls != NULL && client->tls->is_certified
-            ? !client->rights->is_on
-            : !rights_keep(client->rights, client->proof))
-        client->rights = &rights_of_nobody;
-    if (mark_of(client->rights) != before)
+    if (client->proof == RIGHTS_PROOF_GUEST) {
+        client_begin_login(client);
+        if (!client->is_trusted)
+            client->rights = &rights_of_nobody;
+    } else {
+        client->rights = find_rights(client);
+    }
+    if (client->rights != NULL && !rights_include(client->rights, before))
         change_rights(client);
 }
 

@@ -87,5 +87,8 @@ int tls_expect(struct tls *tls, const char *host);
  * the client has shown none, or it has expired since. */
 #define TLS_USER_MAX 257
 bool tls_user(const struct tls *tls, char user[TLS_USER_MAX]);
+/* Whether the client has shown a certificate, valid by now or not, of another subject than that of
+ * this side. */
+bool tls_shows_other(const struct tls *tls);
 /* Why the handshake has failed, as one sentence: "its certificate has expired". NULL: unknown. */
 const char *tls_reason(const struct tls *tls);

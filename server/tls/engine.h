@@ -69,6 +69,7 @@ int engine_write(struct engine *engine, const void *bytes, size_t size);
 /* Says that nothing more will come. */
 void engine_end(struct engine *engine);
 
-/* As tls_user() and tls_reason(). */
+/* As tls_user(), tls_shows_other() and tls_reason(). */
 bool engine_user(const struct engine *engine, uint64_t unix_ms, char user[TLS_USER_MAX]);
+bool engine_shows_other(const struct engine *engine);
 const char *engine_reason(const struct engine *engine);

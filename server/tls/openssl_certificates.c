@@ -300,6 +300,22 @@ int engine_expect(struct engine *engine, const char *host)
                : -EINVAL;
 }
 
+/* Subjects without a common name do not tell their owners apart: a URI does. */
+bool engine_shows_other(const struct engine *engine)
+{
+    const X509 *shown = engine_is_open(engine) ? SSL_get0_peer_certificate(engine->ssl) : NULL;
+
+    if (shown == NULL)
+        return false;
+    const X509 *own = SSL_get_certificate(engine->ssl);
+    const X509_NAME *subject = X509_get_subject_name(shown);
+    if (own == NULL)
+        return true;
+    return X509_NAME_get_index_by_NID(subject, NID_commonName, -1) < 0
+               ? X509_cmp(shown, own) != 0
+               : X509_NAME_cmp(subject, X509_get_subject_name(own)) != 0;
+}
+
 /* Names of users are in UTF-8, those in certificates also in UTF-16. */
 static bool copy_user(const ASN1_STRING *string, char user[TLS_USER_MAX])
 {

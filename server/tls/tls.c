@@ -113,6 +113,11 @@ bool tls_user(const struct tls *tls, char user[TLS_USER_MAX])
     return engine_user(tls->engine, os_wall_ms(tls->context->os), user);
 }
 
+bool tls_shows_other(const struct tls *tls)
+{
+    return engine_shows_other(tls->engine);
+}
+
 const char *tls_reason(const struct tls *tls)
 {
     return engine_reason(tls->engine);

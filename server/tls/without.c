@@ -110,6 +110,12 @@ bool engine_user(const struct engine *engine, uint64_t unix_ms, char user[TLS_US
     return false;
 }
 
+bool engine_shows_other(const struct engine *engine)
+{
+    (void)engine;
+    return false;
+}
+
 const char *engine_reason(const struct engine *engine)
 {
     (void)engine;

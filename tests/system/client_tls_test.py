@@ -265,7 +265,7 @@ def a_certificate_is_a_login(build):
                 check(ask(admin, b"ACL", b"SETUSER", b"worker", b"off") == b"+OK", "the user is switched off")
                 check(worker.at_end(), "its connections end")
             with Encrypted(node.client_port, trust(cluster, "stranger")) as stranger:
-                check(ask(stranger, b"ACL", b"WHOAMI") == b"default", "a name that no user has is none")
+                check(ask(stranger, b"ACL", b"WHOAMI").startswith(b"-NOAUTH"), "a name that no user has is nobody's")
             check(ask(admin, b"ACL", b"SETUSER", b"admin", b"on", b">secret", b"+@all") == b"+OK", "an admin is made")
             check(ask(admin, b"AUTH", b"admin", b"secret") == b"+OK", "and logs in")
             check(ask(admin, b"ACL", b"SETUSER", b"default", b"off") == b"+OK", "nobody else gets in")

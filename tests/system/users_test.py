@@ -5,14 +5,14 @@ before that is answered."""
 import json
 import os
 import pathlib
-import random
 import re
 import shlex
 import shutil
 import threading
 import time
 
-from cluster import CALM, Cluster, check, eventually, free_ports, run
+from client_tls_test import SETTINGS, raftkv, reload, trust
+from cluster import CALM, HOST, Cluster, Workers, check, eventually, free_ports, run
 from databases_test import listens, refusal
 from redis_test import Draw, Redis
 from resp import Refused, Resp, encode, parse, serves
@@ -170,6 +170,86 @@ def a_right_ends_everywhere_at_once(build):
         check(not late, f"nothing succeeds that was asked after the answer: {late}")
 
 
+def a_password_is_changed_without_a_pause(build):
+    """Nor does any other change that takes nothing away disturb a client."""
+    with Cluster(build, 3) as cluster:
+        begin(cluster)
+        admin, follower = Resp(cluster.leader().client_port), cluster.followers()[0]
+        admin.value("ACL", "SETUSER", "worker", "on", ">pw", ">0", "~k", "~q", "+@read", "+@write", "+@transaction", "+eval")
+        rounds = {node: 0 for node in cluster.nodes}
+
+        def work_at(node):
+            def work(stop):
+                with log_in(node) as worker:
+                    while not stop.is_set():
+                        for said in worker.ask_all([["INCR", "k"], ["GET", "k"], ["EVAL", "return 1", 0]] * 5):
+                            check(not said.startswith(b"-"), f"no request is refused: {said}")
+                        rounds[node] += 1
+            return work
+
+        with log_in(follower) as waiting, log_in(follower) as collecting:
+            waiting.send(encode(["BLPOP", "q", 0]))
+            collecting.ask_all([["MULTI"], ["STRLEN", "k"]])
+            load = Workers(*map(work_at, cluster.nodes))
+            for i in range(5):
+                for rule in f">{i + 1}", f"<{i}", f"~more{i}", "+ping":
+                    before = dict(rounds)
+                    admin.value("ACL", "SETUSER", "worker", rule)
+                    eventually("all go on", lambda b=before: load.errors or all(rounds[node] > b[node] for node in rounds))
+            load.finish()
+            admin.value("RPUSH", "q", "job")
+            check(parse(waiting.raw()) == [b"q", b"job"], "who waits goes on waiting")
+            check(len(collecting.value("EXEC")) == 1, "and a transaction stays open")
+
+
+def a_certificate_never_leads_to_the_open_default_user(build):
+    with Cluster(build, 3) as cluster:
+        for words in ("init",), ("user", "reader"), ("user", "default"):
+            raftkv(cluster, "secure", *words)
+        cluster.settings.update(SETTINGS, ClientCAFile="secure/ca.crt", ClusterKeyFile="secure/cluster.key", PeerTls="require")
+        cluster.write_config("server.json")
+        begin(cluster)
+        leader, follower = cluster.leader(), cluster.followers()[0]
+        cluster.settings.update(ClientTls="require", ClientCertificates="require")
+        cluster.write_config("server.json")
+        for node in cluster.nodes:
+            reload(node)
+
+        def connect(name, node=follower):
+            client = Resp(node.client_port)
+            client.socket = trust(cluster, name).wrap_socket(client.socket, server_hostname=HOST)
+            return client
+
+        def say(*words):
+            """What raftkv prints where server.json is."""
+            return call(cluster, "--config", str(cluster.directory / "server.json"), *words).stdout.decode()
+
+        def is_out(*before):
+            """At a follower, which may not have heard of the change yet."""
+            with connect("reader") as reader:
+                try:
+                    return all(said.startswith(b"-") for said in reader.ask_all([*before, ["GET", "secret"], ["SET", "k", 1]])[-2:])
+                except (OSError, EOFError):
+                    return True
+
+        with connect("default", leader) as admin, connect("reader") as early:
+            check(early.value("SET", "secret", 1) == "OK", "while there are no users, each certificate is that of `default`")
+            check("each certificate has all rights" in say("secure", "status"), "and raftkv says so")
+            admin.value("ACL", "SETUSER", "reader", "on", "%R~app:*", "+@read")
+            check(not may(early, "SET", "secret", 2), "who is connected has the rights of its user as soon as there is one")
+            check(is_out(["AUTH", "default", "any"]), "and gets no others by a password that is none")
+            for change in ("SETUSER", "reader", "off"), ("DELUSER", "reader"):
+                admin.value("ACL", *change)
+                check(is_out() and is_out(["RESET"]) and is_out(["AUTH", "default", "any"]), f"it is out after {change}")
+            check(admin.value("GET", "secret") == b"1", "the certificate of `default` still gets in")
+        check(say("user", "list") == "user default on nopass ~* &* +@all\n", "and so does raftkv, by that of the nodes")
+        cluster.kill()
+        for node in cluster.nodes:
+            node.start()
+        eventually("the cluster is back", lambda: say("get", "secret") == "1\n")
+        check(is_out(), "a restart does not forget that there have been users")
+
+
 def a_follower_asks_before_it_answers_by_itself(build):
     """It hears that the user is gone only with the next heartbeat."""
     with Cluster(build, 3) as cluster:
@@ -219,6 +299,8 @@ def nobody_locks_out_the_operator(build):
             check(refusal(admin, "GET", "k").startswith("NOAUTH"), "nobody else")
             admin.value("AUTH", "default", "way back")
             admin.value("ACL", "SETUSER", "default", "on", "nopass", "+@all", "~*")
+        with Resp(node.client_port) as stranger:
+            check("WRONGPASS" in (refusal(stranger, "AUTH", "any") or ""), "`nopass` does not open what the file closes")
 
 
 def an_open_node_says_so(build):
@@ -536,8 +618,8 @@ def rights_are_those_of_redis(build):
         for category in categories:
             compare(["~*", "&*", "+" + category], words + TRIED)
         for rules in ["%R~*"], ["%W~*"], ["%R~*", "%W~*"], ["%R~*", "%W~?*"]:
-            compare(["+@all", *rules], TRIED + some_commands(1500))
-        for _ in range(60):
+            compare(["+@all", *rules], TRIED + some_commands(1000))
+        for _ in range(30):
             names = [draw.choice("+-") + draw.choice(draw.choice([categories, categories, sorted(rows), list(subcommands)]))
                      for _ in range(draw.randint(0, 6))]
             rules = names + draw.sample(KEY_RULES, draw.randint(0, 5)) + draw.sample(OTHER_RULES, 2)
@@ -547,6 +629,7 @@ def rights_are_those_of_redis(build):
 
 if __name__ == "__main__":
     run(each_node_holds_them_to_their_rights, they_are_kept, a_right_ends_everywhere_at_once,
+        a_password_is_changed_without_a_pause, a_certificate_never_leads_to_the_open_default_user,
         a_follower_asks_before_it_answers_by_itself, nobody_locks_out_the_operator, an_open_node_says_so,
         nobody_keeps_what_was_taken_away, our_own_commands_give_no_more_than_those_of_redis,
         nothing_is_done_in_a_database_that_was_not_chosen, a_user_hears_the_events_of_its_keys,

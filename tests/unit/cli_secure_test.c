@@ -157,6 +157,18 @@ static const struct {
       "  When all clients log in as their users, let in nobody else:\n"
       "    raftkv --user admin --password-file admin.password user set default off\n"
       "  From then on, raftkv needs these two options too.\n" },
+    { "certificates alone keep them out",
+      { CLOSED "guard certificates\n", CLOSED "guard certificates\n", CLOSED "guard file\n" },
+      CLOSING_DONE,
+      "The cluster is closed: all connections are encrypted, and clients must log in.\n"
+      "  Until the first user is made, each certificate has all rights.\n" },
+    { "but not those whose user is gone, in the previous release",
+      { CLOSED "guard certificates\n", CLOSED "guard certificates\nversion 0.2.0\n", CLOSED },
+      CLOSING_GOES_ON,
+      "All connections are encrypted.\n\nNode 1: in this version, the certificate of a user who is "
+      "off "
+      "or deleted has the rights of `default`.\n  Upgrade, or switch that user off:\n"
+      "    raftkv user set default off\n" },
     { "followers have yet to hear of the users",
       { CLOSED "role leader\nguard users\n", CLOSED "guard none\n", CLOSED "guard none\n" },
       CLOSING_DONE,

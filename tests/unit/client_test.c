@@ -2459,7 +2459,7 @@ static void change_user(struct kv *kv, const char *name, const char *word)
         { (const uint8_t *)name, (uint32_t)strlen(name) },
         { (const uint8_t *)word, (uint32_t)strlen(word) },
     };
-    uint8_t bytes[64];
+    uint8_t bytes[128];
     struct kv_call call = { .opcode = KV_CALL_SET_USER, .count = 2, .arguments = bytes };
     for (int i = 0; i < 2; i++)
         call.arguments_size += kv_argument_encode(&arguments[i], bytes + call.arguments_size);
@@ -2506,6 +2506,109 @@ START_TEST(a_connection_that_has_ended_may_lose_its_user)
     turn(&world);
     expect_in(&peer, "+PONG\r\n+OK\r\n");
     ck_assert_uint_eq(stats_of(&world).clients, 1);
+    peer_close(&peer);
+    world_release(&world);
+    kv_free(kv);
+}
+END_TEST
+
+/* Changes a user by each of these words, and returns its mark. */
+static uint32_t change_by_all(struct kv *kv, const char *name, const char *words)
+{
+    char word[KV_USER_HASH_SIZE + 1];
+
+    for (int size; sscanf(words, "%65s%n", word, &size) == 1; words += size)
+        change_user(kv, name, word);
+    const struct kv_argument user = { (const uint8_t *)name, (uint32_t)strlen(name) };
+    return users_find(&world.clients->users, &user)->mark;
+}
+
+#define HASH_1 "11111111" EIGHT("0000000")
+#define HASH_2 "22222222" EIGHT("0000000")
+#define EIGHT(text) text text text text text text text text
+
+/* A request was allowed by the first rules, to a client with the first password. */
+static const struct {
+    const char *before, *change;
+    bool is_carried_out;
+} changes_under_way[] = {
+    { "+get", "#" HASH_2, true },
+    { "#" HASH_2, "!" HASH_2, true },
+    { "#" HASH_2, "!" HASH_1, false },
+    { "+get", "nopass", true },
+    { "+get", "off", false },
+    { "+get", "+set +@list ~a &b", true },
+    { "+get", "-get", false },
+    { "+get", "-set", true },
+    { "+@all -get", "+get", true },
+    { "+@all", "-@admin +acl +client +config +latency +slowlog +cluster +role", false },
+    { "+client", "-client|kill", false },
+    { "+memory", "-@read", false },
+    { "+select|1", "+select|2", true },
+    { "+select|1", "-select", false },
+    { "+select", "-select|1", false },
+    { "~a %R~b &c", "~* &*", true },
+    { "%R~a", "~a", true },
+    { "~a", "resetkeys", false },
+    { "&a", "resetchannels", false },
+    { "+get", EIGHT("on on "), true },
+    { "+get", EIGHT("on on ") "on", false }, /* RIGHTS_EARLIER_MAX */
+};
+
+START_TEST(only_a_loss_refuses_a_request_that_is_under_way)
+{
+    struct counting counting = { .fill = 0xa5 };
+    const struct kv_allocator allocator = counting_allocator(&counting);
+    struct kv *kv = kv_new(&allocator, (const uint8_t *)"sixteen byte key");
+    const struct rights *rights;
+    world_init(&world, &usual);
+    (void)change_by_all(kv, "w", "on #" HASH_1);
+    const uint64_t mark = change_by_all(kv, "w", changes_under_way[_i].before);
+    (void)change_by_all(kv, "w", changes_under_way[_i].change);
+    ck_assert_msg(clients_have_rights(world.clients, mark | UINT64_C(0x11111111) << 32, &rights) ==
+                      changes_under_way[_i].is_carried_out,
+                  "%s, then %s", changes_under_way[_i].before, changes_under_way[_i].change);
+    ck_assert(!clients_have_rights(world.clients, mark, &rights)); /* its password may be gone */
+    world_release(&world);
+    kv_free(kv);
+}
+END_TEST
+
+/* A node that has not heard of the first user yet has taken its client for `default`. */
+START_TEST(a_certificate_of_no_user_counts_only_while_there_are_none)
+{
+    struct counting counting = { .fill = 0xa5 };
+    const struct kv_allocator allocator = counting_allocator(&counting);
+    struct kv *kv = kv_new(&allocator, (const uint8_t *)"sixteen byte key");
+    const uint64_t guest = (uint64_t)RIGHTS_PROOF_GUEST << 32,
+                   plain = (uint64_t)RIGHTS_PROOF_NONE << 32;
+    const struct rights *rights;
+    world_init(&world, &usual);
+    ck_assert(clients_have_rights(world.clients, guest, &rights));
+    for (int i = 0; i < 2; i++) {
+        change_user(kv, i == 0 ? "reader" : KV_DEFAULT_USER, "on");
+        ck_assert(!clients_have_rights(world.clients, guest, &rights));
+        ck_assert(clients_have_rights(world.clients, plain, &rights));
+    }
+    world_release(&world);
+    kv_free(kv);
+}
+END_TEST
+
+/* The previous release has stored them. */
+START_TEST(rules_that_are_refused_today_still_load)
+{
+    struct counting counting = { .fill = 0xa5 };
+    const struct kv_allocator allocator = counting_allocator(&counting);
+    struct kv *kv = kv_new(&allocator, (const uint8_t *)"sixteen byte key");
+    world_init(&world, &usual);
+    clients_set_level(world.clients, ENTRY_LEVEL_KNOWN, 0);
+    (void)change_by_all(kv, KV_DEFAULT_USER, "-client|kil +config|get|x -echo|a +get");
+    peer_open(&world, &peer);
+    expect_talk(
+        &world, &peer, "echo a\r\necho b\r\nacl list\r\n",
+        "-NOPERM this user has no permissions to run the 'echo' command\r\n$1\r\nb\r\n*1\r\n$73\r\n"
+        "user default on nopass ~* &* +@all -client|kil +config|get|x -echo|a +get\r\n");
     peer_close(&peer);
     world_release(&world);
     kv_free(kv);
@@ -3381,6 +3484,10 @@ int main(void)
     tcase_add_test(tcase, a_client_with_wrong_settings_is_logged_once_a_minute);
     tcase_add_test(tcase, who_loses_the_right_to_a_channel_while_asking_for_it_does_not_get_it);
     tcase_add_test(tcase, a_connection_that_has_ended_may_lose_its_user);
+    tcase_add_loop_test(tcase, only_a_loss_refuses_a_request_that_is_under_way, 0,
+                        (int)(sizeof changes_under_way / sizeof changes_under_way[0]));
+    tcase_add_test(tcase, a_certificate_of_no_user_counts_only_while_there_are_none);
+    tcase_add_test(tcase, rules_that_are_refused_today_still_load);
     tcase_add_loop_test(tcase, what_a_node_answers_by_itself_is_judged_by_the_newest_users, 0,
                         OWN_REQUESTS);
     tcase_add_test(tcase, so_are_transactions_subscriptions_and_snapshots);

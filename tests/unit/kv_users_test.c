@@ -153,11 +153,36 @@ START_TEST(users_are_kept_and_are_no_keys)
 }
 END_TEST
 
+START_TEST(the_last_user_leaves_the_default_one_behind)
+{
+    struct counting counting = { .fill = 0xa5 };
+    const struct kv_allocator allocator = counting_allocator(&counting);
+    struct kv *kv = kv_new(&allocator, hash_key);
+    const char *const names[] = { "nobody", "ann", "bob" };
+    const char *const left[] = { "", "bob: off -@all ", "default: " KV_DEFAULT_RIGHTS };
+
+    for (int i = 0; i < 3; i++) {
+        struct kv_call call = { .opcode = KV_CALL_DELETE_USERS, .options = KV_KEEP_DEFAULT };
+        struct heard heard = { 0 };
+        kv_call_add(&call, (const uint8_t *)names[i], (uint32_t)strlen(names[i]));
+        ck_assert(kv_call_is_proper(&call));
+        kv_call(kv, &call, NULL);
+        kv_each_user(kv, on_user, &heard);
+        ck_assert_uint_eq(heard.users, i > 0);
+        ck_assert_str_eq(heard.user, left[i]);
+        for (int k = 1; k < 3 && i == 0; k++)
+            ck_assert_int_eq(carry_out(kv, KV_CALL_SET_USER, names[k]), KV_ANSWER_OK);
+    }
+    kv_free(kv);
+}
+END_TEST
+
 int main(void)
 {
     TCase *tc = tcase_create("users");
     tcase_add_loop_test(tc, a_change_leaves_what_it_does_not_replace, 0,
                         (int)(sizeof changes / sizeof changes[0]));
+    tcase_add_test(tc, the_last_user_leaves_the_default_one_behind);
     tcase_add_test(tc, users_are_kept_and_are_no_keys);
 
     Suite *suite = suite_create("kv_users");

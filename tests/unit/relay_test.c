@@ -40,6 +40,7 @@ static const struct request requests[] = {
     { .call = { KV_CALL_SET_VERSION, .numbers = { 0, 0x1122334455667788 }, TWO("k", "v") } },
     { .may_be_held = true, .call = { KV_CALL_DELETE, ONE("k") } },
     { .rights = 77, .call = { KV_CALL_GET, ONE("k") } },
+    { .rights = 0x1122334455667788, .call = { KV_CALL_GET, ONE("k") } },
     { .call = { KV_CALL_SET, KV_IF_ABSENT, 99, TWO("k", "v") } },
     { .call = { KV_CALL_DELETE, TWO("k", "l") } },
     { .call = { KV_CALL_ADD, .numbers = { -7 }, ONE("key") } },
@@ -160,7 +161,7 @@ static const struct {
 } bad_calls[] = {
     { "an opcode that no store knows", RELAY_REQUEST_SIZE + 1 },
     { "an identity", 16 },
-    { "an identity too", 31 },
+    { "an identity too", 27 },
 };
 
 START_TEST(what_is_no_call_is_refused)

@@ -111,6 +111,24 @@ bool command_has_subcommand(const char *name, const struct kv_argument *subcomma
             is_one_of(subcommand, container->others));
 }
 
+bool command_subcommand_at(const char *name, size_t i, struct kv_argument *subcommand)
+{
+    const struct container *container = find_container(name);
+
+    if (container == NULL)
+        return false;
+    const char *const lists[] = { " help ", container->read, container->write, container->admin,
+                                  container->others };
+    for (size_t k = 0; k < sizeof lists / sizeof lists[0]; k++)
+        for (const char *at = lists[k]; at != NULL && at[1] != '\0'; at = strchr(at + 1, ' '))
+            if (i-- == 0) {
+                *subcommand =
+                    (struct kv_argument){ (const uint8_t *)at + 1, (uint32_t)strcspn(at + 1, " ") };
+                return true;
+            }
+    return false;
+}
+
 /* -- Categories -------------------------------------------------------------------------------- */
 
 const char *command_model(const struct command *command)

@@ -48,6 +48,32 @@ static bool has_word(const struct rights *rights, const char *wanted)
     return false;
 }
 
+#define READS 1u
+#define WRITES 2u
+
+/* What a word about keys allows. `pattern`: set to its pattern. */
+static uint32_t access_of(const char *word, const char **pattern)
+{
+    const bool is_plain = *word == '~';
+
+    *pattern = word + (is_plain ? 1 : 3);
+    return is_plain ? READS | WRITES : word[1] == 'R' ? READS : WRITES;
+}
+
+/* What all words with this very pattern allow together: "%R~a* %W~a*" is "~a*". */
+static uint32_t access_to(const struct rights *rights, const char *wanted)
+{
+    const char *word, *pattern;
+    uint32_t at = 0, access = 0;
+
+    while ((word = rights_next(rights, "~%", &at)) != NULL) {
+        const uint32_t allowed = access_of(word, &pattern);
+        if (strcmp(pattern, wanted) == 0)
+            access |= allowed;
+    }
+    return access;
+}
+
 /* Whether a rule such as "+config|get" is about this command. Who bans SET bans RAFTKV.CAS too. */
 static bool is_about(const char *rule, const struct command *command,
                      const struct kv_argument *first)
@@ -112,6 +138,87 @@ static void look_up_commands(struct rights *rights)
                       has_word(rights, "+@all") && rights_next(rights, "-", &at) == NULL;
 }
 
+/* -- Whether a change takes anything away ------------------------------------------------------ */
+
+static bool keeps_command(const struct rights *now, const struct rights *before,
+                          const struct command *command, const struct kv_argument *first)
+{
+    return !may_run(before, command, first) || may_run(now, command, first);
+}
+
+/* Those that the rules of `named` name: "+select|0". */
+static bool keeps_arguments(const struct rights *now, const struct rights *before,
+                            const struct rights *named)
+{
+    const char *rule;
+    uint32_t at = 0;
+
+    while ((rule = rights_next(named, "+-", &at)) != NULL) {
+        const char *bar = strchr(rule, '|');
+        if (bar == NULL)
+            continue;
+        const struct kv_argument name = { (const uint8_t *)rule + 1, (uint32_t)(bar - rule - 1) };
+        const struct kv_argument first = { (const uint8_t *)bar + 1, (uint32_t)strlen(bar + 1) };
+        const struct command *command = command_find(&name);
+        if (command != NULL && !keeps_command(now, before, command, &first))
+            return false;
+    }
+    return true;
+}
+
+static bool keeps_commands(const struct rights *now, const struct rights *before)
+{
+    struct kv_argument subcommand;
+
+    for (size_t i = 0; i < RIGHTS_COMMANDS_MAX / 64; i++)
+        if ((before->allowed[i] & ~now->allowed[i]) != 0)
+            return false;
+    for (size_t i = 0; command_at(i) != NULL; i++)
+        for (size_t k = 0; command_subcommand_at(command_at(i)->name, k, &subcommand); k++)
+            if (!keeps_command(now, before, command_at(i), &subcommand))
+                return false;
+    return (now->may_operate || !before->may_operate) && keeps_arguments(now, before, now) &&
+           keeps_arguments(now, before, before);
+}
+
+/* Of all wider patterns, only "*" is known to include another one. */
+static bool keeps_patterns(const struct rights *now, const struct rights *before)
+{
+    const char *word, *pattern;
+    uint32_t at = 0;
+
+    while ((word = rights_next(before, "&", &at)) != NULL)
+        if (!has_word(now, word) && !has_word(now, "&*"))
+            return false;
+    for (at = 0; (word = rights_next(before, "~%", &at)) != NULL;) {
+        (void)access_of(word, &pattern);
+        const uint32_t had = access_to(before, pattern);
+        if ((had & ~access_to(now, pattern)) != 0 && (had & ~access_to(now, "*")) != 0)
+            return false;
+    }
+    return true;
+}
+
+/* `before` NULL: the default user, as it is at first. */
+static void inherit_marks(struct rights *now, const struct rights *before)
+{
+    if (!now->may_all &&
+        (before == NULL || !keeps_commands(now, before) || !keeps_patterns(now, before)))
+        return;
+    now->earlier[now->earlier_count++] = before == NULL ? RIGHTS_MARK_OPEN : before->mark;
+    for (uint32_t i = 0; before != NULL && i < before->earlier_count; i++)
+        if (now->earlier_count < RIGHTS_EARLIER_MAX)
+            now->earlier[now->earlier_count++] = before->earlier[i];
+}
+
+bool rights_include(const struct rights *rights, uint32_t mark)
+{
+    for (uint32_t i = 0; i < rights->earlier_count; i++)
+        if (rights->earlier[i] == mark)
+            return true;
+    return rights->mark == mark;
+}
+
 /* -- Users ------------------------------------------------------------------------------------- */
 
 /* Takes about 0.1 ms, since it looks at each command. */
@@ -174,15 +281,18 @@ static void add_user(void *context, const struct kv_user *user)
     const struct load *load = context;
     struct users *users = load->users;
     const uint32_t mark = (uint32_t)(1 + user->version % (RIGHTS_MARK_NOBODY - 1));
-    struct rights *rights = users_find(load->before, &user->name);
+    struct rights *before = users_find(load->before, &user->name), *rights = before;
     struct rights **all = realloc(users->all, (users->count + 1) * sizeof *all);
 
     if (all == NULL)
         abort();
-    if (rights != NULL && rights->mark == mark)
-        rights->is_kept = true;
-    else
+    if (before != NULL && before->mark == mark) {
+        before->is_kept = true;
+    } else {
         rights = read_user(user, mark);
+        if (before != NULL || rights_is_default(&user->name))
+            inherit_marks(rights, before);
+    }
     users->all = all;
     users->all[users->count++] = rights;
 }
@@ -212,15 +322,24 @@ void users_release(struct users *users)
     *users = (struct users){ 0 };
 }
 
-bool users_have(const struct users *users, uint32_t mark, const struct rights **rights)
+bool users_have(const struct users *users, uint64_t mark, const struct rights **rights)
 {
+    const uint32_t of_user = (uint32_t)mark, proof = (uint32_t)(mark >> 32);
+
     *rights = NULL;
-    if (mark == RIGHTS_MARK_FILE || mark == RIGHTS_MARK_OPEN)
-        return mark == RIGHTS_MARK_FILE || users->fallback == NULL;
+    if (of_user == RIGHTS_MARK_FILE)
+        return true;
+    if (of_user == RIGHTS_MARK_OPEN && users->fallback == NULL)
+        return users_let_in(users, NULL, proof);
     for (uint32_t i = 0; i < users->count && *rights == NULL; i++)
-        if (users->all[i]->mark == mark)
+        if (users->all[i]->mark == of_user)
             *rights = users->all[i];
-    return *rights != NULL && (*rights)->is_on;
+    if (*rights != NULL) /* the client's node has looked at the proof */
+        return (*rights)->is_on;
+    for (uint32_t i = 0; i < users->count && *rights == NULL; i++)
+        if (rights_include(users->all[i], of_user))
+            *rights = users->all[i];
+    return *rights != NULL && proof != RIGHTS_PROOF_UNKNOWN && users_let_in(users, *rights, proof);
 }
 
 static uint32_t proof_of(const char *hash)
@@ -228,7 +347,8 @@ static uint32_t proof_of(const char *hash)
     char digits[9] = "";
 
     memcpy(digits, hash, sizeof digits - 1);
-    return (uint32_t)strtoul(digits, NULL, 16);
+    const uint32_t proof = (uint32_t)strtoul(digits, NULL, 16);
+    return proof < RIGHTS_PROOF_HASH_MIN ? RIGHTS_PROOF_HASH_MIN : proof;
 }
 
 bool rights_accept(const struct rights *rights, const struct kv_argument *password, uint32_t *proof)
@@ -249,12 +369,16 @@ bool rights_accept(const struct rights *rights, const struct kv_argument *passwo
     return is_right && rights->is_on;
 }
 
-bool rights_keep(const struct rights *rights, uint32_t proof)
+bool users_let_in(const struct users *users, const struct rights *rights, uint32_t proof)
 {
     const char *word;
     uint32_t at = 0;
 
-    if (!rights->is_on || !rights->needs_password)
+    if (proof == RIGHTS_PROOF_GUEST)
+        return users->count == 0;
+    if (rights == NULL)
+        return true;
+    if (!rights->is_on || !rights->needs_password || proof == RIGHTS_PROOF_CERTIFICATE)
         return rights->is_on;
     while ((word = rights_next(rights, "#", &at)) != NULL)
         if (proof_of(word + 1) == proof)
@@ -306,37 +430,11 @@ bool rights_may_watch(const struct rights *rights)
 
 /* -- Keys and channels ------------------------------------------------------------------------- */
 
-#define READS 1u
-#define WRITES 2u
-
 static bool fits(const char *pattern, const struct kv_argument *text)
 {
     struct glob glob = { (const uint8_t *)pattern, (uint32_t)strlen(pattern), UINT64_MAX };
 
     return glob_matches(&glob, text->bytes, text->size);
-}
-
-/* What a word about keys allows. `pattern`: set to its pattern. */
-static uint32_t access_of(const char *word, const char **pattern)
-{
-    const bool is_plain = *word == '~';
-
-    *pattern = word + (is_plain ? 1 : 3);
-    return is_plain ? READS | WRITES : word[1] == 'R' ? READS : WRITES;
-}
-
-/* What all words with this very pattern allow together: "%R~a* %W~a*" is "~a*". */
-static uint32_t access_to(const struct rights *rights, const char *wanted)
-{
-    const char *word, *pattern;
-    uint32_t at = 0, access = 0;
-
-    while ((word = rights_next(rights, "~%", &at)) != NULL) {
-        const uint32_t allowed = access_of(word, &pattern);
-        if (strcmp(pattern, wanted) == 0)
-            access |= allowed;
-    }
-    return access;
 }
 
 /* As in Redis, one pattern must allow all of `access`. 0: any will do. */

@@ -3,17 +3,26 @@
  * The store has the users, and clients_change_users() reads them after each change. So a node knows
  * them as they are at the entry that it has applied. What one node has allowed, another carries
  * out: the leader, or this node when it has applied more. So a request has the mark of the rights by
- * which it was allowed, and is refused if these are no longer those of any user. */
+ * which it was allowed, and is refused if the user has lost any of them since, or if the client's login
+ * no longer holds. A change that only gives, such as another password, refuses nothing.
+ *
+ *     bits 0 to 31     the user, as it was after one change: `mark` of struct rights
+ *     bits 32 to 63    the proof: by what the client has logged in */
 #pragma once
 
 #include "kv/users.h"
 #include "server/client/redis/commands.h"
 
 #define RIGHTS_COMMANDS_MAX 512u
+/* A request is refused if its user was changed more often while it was under way. */
+#define RIGHTS_EARLIER_MAX 16u
 
 struct rights {
     char name[KV_USER_NAME_MAX + 1];
     uint32_t mark; /* others for each user, and after each change */
+    /* The marks of the user since it last lost a right, as far as this node has seen them; the newest
+     * first. */
+    uint32_t earlier[RIGHTS_EARLIER_MAX], earlier_count;
     bool is_on, needs_password;
     bool may_all;     /* nothing is forbidden */
     bool may_operate; /* commands of operators: @admin */
@@ -33,6 +42,15 @@ struct rights {
 #define RIGHTS_MARK_NOBODY (UINT32_MAX - 1)
 extern const struct rights rights_of_file, rights_of_nobody;
 
+/* A proof is the first 32 bits of a password's hash, or one of these. */
+enum {
+    RIGHTS_PROOF_UNKNOWN,     /* below feature level 5, requests have none */
+    RIGHTS_PROOF_NONE,        /* `default` has needed no password */
+    RIGHTS_PROOF_CERTIFICATE, /* it names the user */
+    RIGHTS_PROOF_GUEST,       /* it names no user, and there were none */
+    RIGHTS_PROOF_HASH_MIN,
+};
+
 struct users {
     struct rights **all; /* in the order of their names */
     uint32_t count;
@@ -46,15 +64,17 @@ void users_release(struct users *users);
 struct rights *users_find(const struct users *users, const struct kv_argument *name);
 /* Names of users differ by upper and lower case. */
 bool rights_is_default(const struct kv_argument *name);
-/* Whether some user has the rights with this mark now. `rights`: set to them; NULL: all. */
-bool users_have(const struct users *users, uint32_t mark, const struct rights **rights);
+/* Whether a request with this mark may be carried out now. `rights`: set to those of its user; NULL:
+ * all. */
+bool users_have(const struct users *users, uint64_t mark, const struct rights **rights);
+/* Whether who has logged in by this proof, as the user with these rights, is still let in. */
+bool users_let_in(const struct users *users, const struct rights *rights, uint32_t proof);
+/* Whether the user still has all that it had with this mark. */
+bool rights_include(const struct rights *rights, uint32_t mark);
 
-/* Whether this is a password of the user. `proof`: what the connection is to keep of it, the first 32
- * bits of its hash. */
+/* Whether this is a password of the user. `proof`: what the connection is to keep of it. */
 bool rights_accept(const struct rights *rights, const struct kv_argument *password,
                    uint32_t *proof);
-/* Whether who has given that password is still let in. */
-bool rights_keep(const struct rights *rights, uint32_t proof);
 /* These return NULL, or an error in Redis's words. The first is about the command, the second about
  * the keys and channels of the call that it makes. A call that lists keys is changed to one that
  * lists only those that may be read. */

@@ -139,6 +139,8 @@ MAKER(make_acl)
         return "ERR at most 255 rules, or 256 users, at once";
     call_begin(input, scratch, is_deleted ? KV_CALL_DELETE_USERS : KV_CALL_SET_USER);
     scratch->call.database = 0;
+    if (is_deleted && input->level >= ENTRY_LEVEL_0_3)
+        scratch->call.options = KV_KEEP_DEFAULT;
     for (uint32_t i = 2; i < (is_deleted ? input->count : 3) && error == NULL; i++) {
         error = check_name(ARGUMENT(i), is_deleted);
         call_add_copy(scratch, ARGUMENT(i));

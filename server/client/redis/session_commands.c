@@ -309,8 +309,7 @@ enum step session_reset(struct client *client, const struct command_input *input
     (void)input;
     session_end_multi(session);
     session_unsubscribe_all(client);
-    client_begin_as_default(client);
-    client_log_in_by_certificate(client); /* as if it had connected again */
+    client_begin_login(client);
     session->version = RESP_2;
     session->is_astray = false;
     session->database = 0;

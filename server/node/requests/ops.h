@@ -20,7 +20,7 @@ struct op {
     uint32_t noreply : 1;
     uint32_t is_for_this_node : 1;
     uint32_t is_write : 1; /* answered when its command is applied */
-    uint32_t rights;       /* as in struct request */
+    uint64_t rights;       /* as in struct request */
 };
 
 /* Grows to the size that a turn needs, and is reused. All zero is an empty list. */

@@ -73,12 +73,12 @@ bool node_awaits_users(const struct node *node)
     return node->applied_index < node->users.until;
 }
 
-bool node_has_rights(const struct node *node, uint32_t mark)
+bool node_has_rights(const struct node *node, uint64_t mark)
 {
     return node_rights(node, mark) != &rights_of_nobody;
 }
 
-const struct rights *node_rights(const struct node *node, uint32_t mark)
+const struct rights *node_rights(const struct node *node, uint64_t mark)
 {
     const struct rights *rights;
 

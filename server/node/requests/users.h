@@ -35,10 +35,10 @@ void node_refresh_users(struct node *node);
 void node_find_changes_of_users(struct node *node);
 /* Whether the leader must apply more before it knows whether a request is allowed. */
 bool node_awaits_users(const struct node *node);
-/* Whether the rights with this mark are those of a user now. */
-bool node_has_rights(const struct node *node, uint32_t mark);
-/* What these allow: nothing if no user has them now; NULL: everything. */
-const struct rights *node_rights(const struct node *node, uint32_t mark);
+/* Whether a user still has the rights with this mark. */
+bool node_has_rights(const struct node *node, uint64_t mark);
+/* What that user may do now: nothing if it has lost any of them; NULL: everything. */
+const struct rights *node_rights(const struct node *node, uint64_t mark);
 extern const char node_lost_rights[]; /* the refusal, in Redis's words */
 struct kv_listener;
 void node_tell_lost_rights(const struct kv_listener *listener);
