@@ -159,7 +159,7 @@ START_TEST(the_last_user_leaves_the_default_one_behind)
     const struct kv_allocator allocator = counting_allocator(&counting);
     struct kv *kv = kv_new(&allocator, hash_key);
     const char *const names[] = { "nobody", "ann", "bob" };
-    const char *const left[] = { "", "bob: off -@all ", "default: " KV_DEFAULT_RIGHTS };
+    const char *const left[] = { "", "bob: off -@all ", "default: on nopass ~* &* +@all " };
 
     for (int i = 0; i < 3; i++) {
         struct kv_call call = { .opcode = KV_CALL_DELETE_USERS, .options = KV_KEEP_DEFAULT };

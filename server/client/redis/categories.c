@@ -1,7 +1,7 @@
 #include "server/client/redis/categories.h"
 
+#include <assert.h>
 #include <string.h>
-#include <strings.h>
 
 #include "server/client/redis/command_arguments.h"
 
@@ -87,12 +87,18 @@ static const struct container *find_container(const char *name)
 /* `subcommand` NULL: whether there is any. */
 static bool is_one_of(const struct kv_argument *subcommand, const char *words)
 {
+    char name[32];
+
     if (words == NULL || subcommand == NULL)
         return words != NULL;
-    for (const char *at = words + 1; *at != '\0'; at += strcspn(at, " ") + 1)
-        if (strcspn(at, " ") == subcommand->size &&
-            strncasecmp(at, (const char *)subcommand->bytes, subcommand->size) == 0)
+    for (const char *at = words + 1; *at != '\0'; at += strlen(name) + 1) {
+        const size_t size = strcspn(at, " ");
+        assert(size < sizeof name);
+        memcpy(name, at, size);
+        name[size] = '\0';
+        if (argument_is(subcommand, name))
             return true;
+    }
     return false;
 }
 
