@@ -634,6 +634,9 @@ void kv_ask(const struct kv *kv, const struct kv_call *call, uint64_t clock_ms,
  * applied clock is older. */
 bool kv_call_meets_ended(const struct kv *kv, const struct kv_call *call, uint64_t clock_ms);
 
+/* The memory of a pending entry of a consumer group, at most. */
+#define KV_PENDING_BYTES 96u
+
 /* What writes under way may leave: their longest value, by how many bytes the store grows, and
  * whether values may have other keys by then. */
 struct kv_pending {
@@ -642,7 +645,9 @@ struct kv_pending {
     uint64_t grown;
     uint64_t given;   /* entries of streams that they give to consumers */
     uint32_t element; /* the longest that they add to a collection */
-    bool is_exact;    /* the call will find the store as it is now, as in a draft */
+    uint64_t added,
+        collection; /* the sum of the first in struct kv_cost, the largest of the second */
+    bool is_exact;  /* the call will find the store as it is now, as in a draft */
 };
 /* Upper bounds for the cost of a call, to be checked before it enters the log. `pending` NULL: no
  * write is under way. The bounds of several calls can be added up (kv/cost.c). */
@@ -652,7 +657,12 @@ struct kv_cost {
     /* Bytes of the answer, unless writes under way rename a collection, or change which entries of a
      * long stream are told, and those are longer (stream_tells_entries()). */
     uint64_t told;
-    uint64_t given;   /* entries that it may give to a consumer, of those that there are now */
+    uint64_t given;      /* entries that it may give to a consumer, of those that there are now */
+    uint64_t added;      /* bytes by which it may make the pages of a collection larger */
+    uint64_t collection; /* the pages of a collection that it may store under another key */
+    /* Bytes of pending entries and consumers, which `grown` leaves out: reading a queue is a way to
+     * make room, so a full store takes some more of these. */
+    uint64_t reserve;
     uint32_t longest; /* the longest value that it may write */
     uint32_t element; /* the longest that it may add to a collection */
     bool takes;       /* it takes values from their keys, and keeps them */

@@ -157,6 +157,24 @@ struct collection_sums collection_sums(const struct collection_value *value)
     return (struct collection_sums){ root.elements.count, root.elements.bytes };
 }
 
+/* Pages add less than a seventh to their strings: heads, rounding, ids and parents. A long string has
+ * a page of its own, which adds up to half of a short one. */
+#define LONG_STRING_BYTES 112u
+
+uint64_t collection_memory(const struct pages *pages, const struct collection_value *value)
+{
+    const struct root root = root_of(value);
+    const uint64_t bytes = root.elements.bytes;
+    uint64_t memory = bytes + bytes / 7;
+
+    if (root.longest > string_here_max(pages)) {
+        const uint64_t strings =
+            (uint64_t)root.elements.count * (value->type == KV_TYPE_HASH ? 2 : 1);
+        memory += strings * LONG_STRING_BYTES < bytes / 2 ? strings * LONG_STRING_BYTES : bytes / 2;
+    }
+    return value->type == KV_TYPE_SORTED_SET ? 2 * memory : memory;
+}
+
 void collection_hold(struct pages *pages, const struct collection_value *value)
 {
     struct root root = root_of(value);
@@ -172,8 +190,7 @@ void collection_drop(struct pages *pages, const struct collection_value *value)
     if (root.elements.page != 0)
         page_drop(pages, root.elements.page);
     if (root.elements.page != 0 && pages->dropped == root.elements.page)
-        pages->dropped_bytes +=
-            root.elements.bytes + (uint64_t)root.elements.count * COLLECTION_ELEMENT_BYTES;
+        pages->dropped_bytes += collection_memory(pages, value);
     if (root.index.page != 0)
         page_drop(pages, root.index.page);
 }

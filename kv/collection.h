@@ -82,6 +82,9 @@ struct collection_sums {
     uint64_t bytes;
 };
 struct collection_sums collection_sums(const struct collection_value *value);
+/* The memory that the pages of a large value take at most once it has been loaded from a snapshot; 0
+ * of a packed one. O(1). */
+uint64_t collection_memory(const struct pages *pages, const struct collection_value *value);
 
 /* -- Opening ----------------------------------------------------------------------------------- */
 

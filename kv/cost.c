@@ -24,6 +24,8 @@
  * (kv/common.c). */
 #define COMMON_WORK (1u << 20)
 #define COMMON_TOLD_MAX (512 * 8 * JOB_ANSWER_BYTES)
+/* Pages take less than this times the size of their elements: a sorted set has each one twice. */
+#define PAGES_FACTOR 4u
 /* The tables of a database. */
 #define TABLES_SIZE (KV_SLOTS * sizeof(struct slot))
 /* If no value is longer than this, the length of a single value is not looked up. */
@@ -193,15 +195,28 @@ void cost_get_expire(const struct estimate *estimate)
     estimate->cost->told += size_then(estimate, &estimate->key);
 }
 
-/* A large collection is not copied now, but page by page with later changes: all of it at most. */
-void cost_copy(const struct estimate *estimate)
+/* The pages of the collection at the first key, if that has not grown by then. Writes under way may
+ * put another one there. */
+static uint64_t pages_then(const struct estimate *estimate)
 {
     struct found found;
 
     (void)job_find(estimate->kv, &estimate->key, &found);
-    estimate->cost->grown = size_then(estimate, &estimate->key) + estimate->second.size +
-                            ITEM_BYTES + job_pages_size(&found.item);
+    return larger(kv_pages_size(estimate->kv, &found.item), estimate->pending.collection);
+}
+
+void cost_rename(const struct estimate *estimate)
+{
+    estimate->cost->collection = pages_then(estimate);
     cost_pass(estimate);
+}
+
+/* A large collection shares its pages with the copy, but counts twice (kv_stats). */
+void cost_copy(const struct estimate *estimate)
+{
+    cost_rename(estimate);
+    estimate->cost->grown = size_then(estimate, &estimate->key) + estimate->second.size +
+                            ITEM_BYTES + estimate->cost->collection + estimate->pending.added;
 }
 
 /* The answer has whole values. */
@@ -306,6 +321,11 @@ void cost_small(const struct estimate *estimate)
 /* Any key may have any other value afterwards. */
 void cost_swap(const struct estimate *estimate)
 {
+    const int64_t *numbers = estimate->call->numbers;
+
+    estimate->cost->collection =
+        larger(kv_database(estimate->kv, (uint32_t)numbers[0])->pages_bytes,
+               kv_database(estimate->kv, (uint32_t)numbers[1])->pages_bytes);
     leaves(estimate, estimate->kv->store->value_size_max);
     adds_element(estimate, estimate->kv->store->element_size_max);
     tells(estimate, 0);
@@ -399,7 +419,7 @@ uint64_t cost_changes(const struct estimate *estimate, uint64_t count)
     if (!store->is_saving && estimate->kv->items.pages->shared == 0)
         return 0;
     return smaller(count * collection_copied_max(&opened.elements),
-                   2 * job_pages_size(&opened.found.item));
+                   2 * kv_pages_size(estimate->kv, &opened.found.item));
 }
 
 /* How many elements a call names behind its key: as pairs, or alone. */
@@ -418,6 +438,7 @@ static void puts_elements(const struct estimate *estimate, uint64_t changed)
         estimate->cost->moved -= (call->count - changed) * JOB_KEY_WORK;
     estimate->cost->grown = cost_changes(estimate, changed) + call->arguments_size + ITEM_BYTES +
                             DECIMAL_PRINTED_MAX + (uint64_t)call->count * COLLECTION_ELEMENT_BYTES;
+    estimate->cost->added = PAGES_FACTOR * (call->arguments_size + DECIMAL_PRINTED_MAX);
     leaves(estimate, COLLECTION_PACKED_MAX);
     adds_element(estimate, smaller(call->arguments_size, 2 * (uint64_t)call->value_max) +
                                DECIMAL_PRINTED_MAX);
@@ -633,6 +654,7 @@ void cost_move_one(const struct estimate *estimate)
     cost_put(estimate);
     estimate->cost->moved += 2 * size;
     estimate->cost->grown += size;
+    estimate->cost->added += PAGES_FACTOR * size;
     adds_element(estimate, size);
     tells(estimate, size);
 }
@@ -693,6 +715,7 @@ void cost_store_range(const struct estimate *estimate)
 
     estimate->cost->moved += told;
     estimate->cost->grown = told + estimate->key.size + ITEM_BYTES;
+    estimate->cost->collection = PAGES_FACTOR * told;
     leaves(estimate, COLLECTION_PACKED_MAX);
     tells(estimate, 0);
 }
@@ -773,6 +796,7 @@ void cost_combine_sets(const struct estimate *estimate)
     }
     estimate->cost->moved += work;
     estimate->cost->grown = stores ? result + estimate->key.size + ITEM_BYTES : 0;
+    estimate->cost->collection = stores ? PAGES_FACTOR * result : 0;
     leaves(estimate, stores ? COLLECTION_PACKED_MAX : 0);
     tells(estimate, stores || counts ? 0 : result);
 }
@@ -789,6 +813,9 @@ void kv_cost_add(struct kv_cost *sum, const struct kv_call *call, const struct k
     sum->moved += cost->moved;
     sum->told += cost->told;
     sum->given += cost->given;
+    sum->added += cost->added;
+    sum->collection = larger(sum->collection, cost->collection);
+    sum->reserve += cost->reserve;
     sum->longest = cost->longest > sum->longest ? cost->longest : sum->longest;
     sum->element = cost->element > sum->element ? cost->element : sum->element;
     sum->takes |= cost->takes;
@@ -809,6 +836,8 @@ void cost_together(const struct estimate *estimate)
             .grown = estimate->pending.grown + cost->grown,
             .given = estimate->pending.given + cost->given,
             .element = (uint32_t)larger(estimate->pending.element, cost->element),
+            .added = estimate->pending.added + cost->added,
+            .collection = larger(estimate->pending.collection, cost->collection),
         };
         kv_call_cost(estimate->kv, &inner, &pending, &one);
         kv_cost_add(cost, &inner, &one);

@@ -134,14 +134,6 @@ void job_tell_result(const struct kv *kv, const struct job *job, job_combine *co
     collection_drop(kv->items.pages, &value);
 }
 
-uint64_t job_pages_size(const struct kv_item *item)
-{
-    const struct collection_value value = kv_collection_of(item);
-    const struct collection_sums sums = collection_sums(&value);
-
-    return sums.bytes + (uint64_t)sums.count * COLLECTION_ELEMENT_BYTES;
-}
-
 /* -- Adding and removing ----------------------------------------------------------------------- */
 
 /* Sets `at` to the first argument after the key. */

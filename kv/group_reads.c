@@ -345,8 +345,7 @@ void job_claim_idle(struct kv *kv, const struct job *job)
 
 /* -- Costs ------------------------------------------------------------------------------------- */
 
-/* Memory for what becomes pending is not counted: reading a queue is a way to make room. But calls
- * that are computed before this one is carried out must know that something changes. */
+/* Calls that are computed before this one is carried out must know that something changes. */
 static void touches(const struct estimate *estimate, uint64_t entries)
 {
     if (estimate->cost->longest < COLLECTION_PACKED_MAX)
@@ -360,6 +359,24 @@ static void gives(const struct estimate *estimate, uint64_t entries)
 {
     estimate->cost->given += entries;
     touches(estimate, entries);
+}
+
+/* Entries become pending that were not. */
+static void adds_pending(const struct estimate *estimate, uint64_t entries)
+{
+    estimate->cost->reserve += entries * KV_PENDING_BYTES;
+    estimate->cost->added += entries * KV_PENDING_BYTES;
+}
+
+/* A consumer is made when it is first named, and has its name twice. */
+static void adds_consumer(const struct estimate *estimate, const struct stream *stream,
+                          const struct kv_argument *group_name, const struct kv_argument *name)
+{
+    struct consumer consumer;
+    struct group group;
+
+    if (group_find(stream, group_name, &group) && !consumer_find(stream, &group, name, &consumer))
+        adds_pending(estimate, 1 + 3 * name->size / KV_PENDING_BYTES);
 }
 
 /* Of `most` out of `count` pending entries from a place on. Of one that has gone, the id is
@@ -407,6 +424,8 @@ static void cost_news(const struct estimate *estimate, const struct job *job,
     if (most > 0 && most < (estimate->cost->moved - moved) / (longest + JOB_KEY_WORK))
         estimate->cost->moved = moved + most * (longest + JOB_KEY_WORK);
     gives(estimate, count);
+    if (!job_has(job, KV_NO_PENDING))
+        adds_pending(estimate, count);
 }
 
 /* What the consumer has got after an id, and as many entries as writes under way give to any: those
@@ -449,6 +468,7 @@ void cost_read_group(const struct estimate *estimate)
 
     while (next_reading(estimate->kv, &job, &at, &reading, &has_group)) {
         estimate->cost->told += reading.key.size + JOB_ANSWER_BYTES;
+        adds_consumer(estimate, &reading.stream, &reading.group_name, &reading.consumer_name);
         if (reading.after.size > 0)
             cost_again(estimate, &job, &reading, has_group);
         else
@@ -498,6 +518,9 @@ void cost_claim(const struct estimate *estimate)
 
     job_arguments(&job, arguments, 4);
     stream_open(estimate->kv, &job, &arguments[0], &stream);
+    adds_consumer(estimate, &stream, &arguments[1], &arguments[2]);
+    if (!looks && job_has(&job, KV_FORCE))
+        adds_pending(estimate, estimate->call->count - 4);
     if (looks)
         cost_claim_idle(estimate, &stream, arguments);
     for (uint32_t i = 0; !looks && kv_call_next(estimate->call, &at, &argument); i++) {

@@ -39,7 +39,7 @@ typedef void job_cost(const struct estimate *estimate);
 
 /* cost.c */
 job_cost cost_set, cost_delete, cost_append, cost_set_range, cost_set_bit, cost_change_fields;
-job_cost cost_add, cost_combine, cost_copy, cost_clear, cost_swap, cost_together;
+job_cost cost_add, cost_combine, cost_rename, cost_copy, cost_clear, cost_swap, cost_together;
 job_cost cost_pass; /* the value is read or copied, and does not change */
 job_cost cost_expire, cost_get_expire;
 job_cost cost_get;     /* the answer has whole values */
@@ -356,8 +356,6 @@ void job_end_change(struct kv *kv, struct opened *opened);
 /* With what one call adds, a collection still has a count of 32 bits. */
 #define JOB_ELEMENTS_MAX (UINT32_MAX - KV_CALL_ARGUMENTS_MAX)
 bool job_is_full(const struct kv_item *item);
-/* About how much memory the item takes besides its value, in the pages of a large collection. */
-uint64_t job_pages_size(const struct kv_item *item);
 /* Gives the key this collection and no expiry, whatever it had. Takes over the collection. */
 void job_write_collection(struct kv *kv, const struct kv_argument *key,
                           struct collection *collection);

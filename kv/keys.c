@@ -43,8 +43,10 @@ void job_copy(struct kv *kv, const struct job *job)
     job_arguments(job, arguments, 2);
     bool is_possible = job_find(kv, &arguments[0], &old) &&
                        !(job_has(job, KV_IF_ABSENT) && job_find(to, &arguments[1], &new));
-    if (is_possible)
+    if (is_possible) {
+        kv->store->copied_bytes += kv_pages_size(kv, &old.item);
         copy_key(to, &old, &arguments[1]);
+    }
     job_tell_number(job, is_possible);
 }
 
@@ -84,5 +86,5 @@ void job_memory(const struct kv *kv, const struct job *job)
     uint64_t size = (uint64_t)found.item.key_size + found.item.value_size + ITEM_BYTES;
     if (found.item.expires_ms != 0)
         size += EXPIRY_BYTES;
-    job_tell_number(job, (int64_t)(size + job_pages_size(&found.item)));
+    job_tell_number(job, (int64_t)(size + kv_pages_size(kv, &found.item)));
 }

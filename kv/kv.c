@@ -57,6 +57,7 @@ void kv_make_empty(struct kv *kv)
     kv->digest_of_slots = 0;
     memset(kv->changed, 0xff, sizeof(kv->changed));
     kv->keys = 0;
+    kv->pages_bytes = 0;
 }
 
 void kv_make_slots(struct kv *kv)
@@ -163,18 +164,17 @@ static uint64_t expires_ms_of(const struct kv *kv, const struct item_view *view)
 }
 
 /* The digest of a stored item; the caller knows the hash of its key. */
-static uint64_t stored_digest(const struct kv *kv, uint32_t item, uint64_t key_hash)
+static uint64_t stored_digest(const struct kv *kv, uint32_t item, const struct item_view *view,
+                              uint64_t key_hash)
 {
-    struct item_view view;
-    item_view(&kv->items, item, &view);
     const struct digest_item digest = {
         .key_hash = key_hash,
         .value_hash = item_value_hash(&kv->items, item),
-        .type = view.type,
-        .key_size = view.key_size,
-        .value_size = view.is_large ? 0 : view.value_size,
-        .version = view.version,
-        .expires_ms = expires_ms_of(kv, &view),
+        .type = view->type,
+        .key_size = view->key_size,
+        .value_size = view->is_large ? 0 : view->value_size,
+        .version = view->version,
+        .expires_ms = expires_ms_of(kv, view),
     };
     return digest_item(&kv->digest_key, &digest);
 }
@@ -289,6 +289,7 @@ static struct written written_as(struct kv *kv, const struct place *place,
     };
     if (item->type != KV_TYPE_STRING) /* a loaded one has elements that were not noted */
         kv_note_size(kv->store, item->value_size);
+    kv->pages_bytes += kv_pages_size(kv, item);
     if (kv->store->value_size_max < item->value_size)
         kv->store->value_size_max = item->value_size;
     if (kv->store->key_size_max < item->key_size)
@@ -330,9 +331,15 @@ uint64_t kv_open_item(struct kv *kv, const struct place *place, bool drops_value
         return 0;
     if (kv->saving.is_under_way)
         kv_save_before_change(kv, place);
+    struct item_view view;
+    item_view(&kv->items, *place->link, &view);
+    if (view.is_large) {
+        const struct collection_value value = { view.type, true, view.value, view.value_size };
+        kv->pages_bytes -= collection_memory(kv->items.pages, &value);
+    }
     if (drops_value)
         item_drop_root(&kv->items, *place->link);
-    return stored_digest(kv, *place->link, place->hash);
+    return stored_digest(kv, *place->link, &view, place->hash);
 }
 
 static void close_item(struct kv *kv, struct place *place, const struct kv_item *item,
@@ -397,11 +404,13 @@ static void change_expiry(struct kv *kv, const struct place *place, uint64_t exp
 void kv_change_item(struct kv *kv, struct place *place, const struct kv_change *change)
 {
     uint64_t old = kv_open_item(kv, place, false);
+    struct item_view view;
 
     item_change(&kv->items, *place->link, &change->value);
     item_set_version(&kv->items, *place->link, change->version);
     change_expiry(kv, place, change->expires_ms);
-    change_digest(kv, place->slot, old, stored_digest(kv, *place->link, place->hash));
+    item_view(&kv->items, *place->link, &view);
+    change_digest(kv, place->slot, old, stored_digest(kv, *place->link, &view, place->hash));
     kv->has_added = false;
     if (kv->store->value_size_max < change->value.value_size)
         kv->store->value_size_max = change->value.value_size;
@@ -470,6 +479,8 @@ void kv_begin(struct kv *kv, uint64_t clock_ms)
     assert(!store->is_loading);
     if (clock_ms > store->clock_ms)
         store->clock_ms = clock_ms;
+    if (store->pages.shared == 0)
+        store->copied_bytes = 0;
     for (int i = 0; i < KV_EXPIRE_MAX; i++) {
         struct kv *next = next_to_expire(store, &expires_ms);
         if (next == NULL || expires_ms > store->clock_ms)
@@ -569,6 +580,18 @@ uint64_t kv_digest(struct kv *kv)
     return digest_whole(&kv->digest_key, &whole);
 }
 
+/* What copies would take if they shared no pages, besides the `taken` bytes of pages. Both limits are
+ * estimates that are too high; the second keeps a store without copies at its exact size. */
+static uint64_t shared_bytes(const struct store *store, uint64_t taken)
+{
+    uint64_t all = 0;
+
+    for (uint32_t i = 0; store->copied_bytes > 0 && i < store->database_count; i++)
+        all += store->databases[i].pages_bytes;
+    const uint64_t shared = all > taken ? all - taken : 0;
+    return shared < store->copied_bytes ? shared : store->copied_bytes;
+}
+
 void kv_stats(const struct kv *kv, struct kv_stats *stats)
 {
     const struct store *store = kv->store;
@@ -590,6 +613,7 @@ void kv_stats(const struct kv *kv, struct kv_stats *stats)
         stats->expiring += store->databases[i].expiry.heap.count;
         stats->memory_bytes += store->databases[i].memory.bytes;
     }
+    stats->store_bytes = stats->memory_bytes + shared_bytes(store, pages - dropped);
 }
 
 void kv_count_keys(const struct kv *kv, uint32_t number, uint64_t *keys, uint64_t *expiring)

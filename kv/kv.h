@@ -135,10 +135,12 @@ uint32_t kv_slot(const uint8_t *key, size_t key_size);
 uint64_t kv_digest(struct kv *kv);
 
 struct kv_stats {
-    uint64_t keys;           /* includes dead keys that are not yet freed */
-    uint64_t expiring;       /* how many of them have an expiry */
-    uint64_t users;          /* kv/users.h */
-    uint64_t memory_bytes;   /* allocated for keys, values and all structures */
+    uint64_t keys;         /* includes dead keys that are not yet freed */
+    uint64_t expiring;     /* how many of them have an expiry */
+    uint64_t users;        /* kv/users.h */
+    uint64_t memory_bytes; /* allocated for keys, values and all structures */
+    /* The same as if COPY had shared no pages: a snapshot has each copy whole, so a start needs this. */
+    uint64_t store_bytes;
     uint64_t cleared_bytes;  /* allocated for what kv_free_cleared() will free */
     uint64_t changes_bytes;  /* allocated for the last changes (kv/changes.h), besides these */
     uint64_t last_version;   /* the highest version ever given */
@@ -183,7 +185,7 @@ void kv_save_stop(struct kv *kv);
 bool kv_is_saving(const struct kv *kv);
 
 /* Loading builds a store that equals the saved one. From then on the same calls give the same
- * results, digests and versions, and keys expire in the same order. Only memory_bytes and the
+ * results, digests and versions, and keys expire in the same order. Only the sizes in bytes and the
  * bounds of kv_call_cost() may be lower, and scans may be divided into different steps, since these
  * depend on the past of a store. A cursor of one store is valid in the other.
  *

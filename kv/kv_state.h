@@ -70,6 +70,7 @@ struct kv {
     uint64_t digest_of_slots;        /* the sum of digest_slot() over all that are not `changed` */
     uint64_t changed[KV_SLOTS / 64]; /* a bit for each slot: kv_digest() adds them */
     uint64_t keys;                   /* the sum of the tables' */
+    uint64_t pages_bytes;            /* the sum of kv_pages_size() over all items */
     bool has_added;                  /* the key that was written last was new */
     struct saving saving;
     struct kv *next_cleared; /* of one that was put aside (clear.c) */
@@ -84,6 +85,8 @@ struct store {
     uint32_t database_count; /* those from this number on have had no key */
     struct memory memory;
     struct pages pages; /* of all large collections */
+    /* The sum of kv_pages_size() over all that COPY has copied since no page was shared. */
+    uint64_t copied_bytes;
     uint64_t last_version;
     uint64_t clock_ms;
     int64_t unix_ms;                       /* Unix time less the log clock; 0: never told */
@@ -140,6 +143,14 @@ static inline struct kv *kv_database_of(const struct kv *kv, uint32_t number)
 static inline struct collection_value kv_collection_of(const struct kv_item *item)
 {
     return (struct collection_value){ item->type, item->is_large, item->value, item->value_size };
+}
+
+/* collection_memory() of an item of any type. */
+static inline uint64_t kv_pages_size(const struct kv *kv, const struct kv_item *item)
+{
+    const struct collection_value value = kv_collection_of(item);
+
+    return item->is_large ? collection_memory(kv->items.pages, &value) : 0;
 }
 
 /* Where a key is, or would be. */

@@ -102,7 +102,7 @@ static uint64_t next_snapshot_bytes(const struct node *node, const struct storag
 
     if (node->kv != NULL)
         kv_stats(node->kv, &store);
-    return store.memory_bytes > stats->snapshot_bytes ? store.memory_bytes : stats->snapshot_bytes;
+    return store.store_bytes > stats->snapshot_bytes ? store.store_bytes : stats->snapshot_bytes;
 }
 
 /* Whether there is no space for another segment and the next snapshot, without which the log grows

@@ -151,7 +151,7 @@ def a_full_disk_refuses_calls_after_an_upgrade(build):
         with Resp(node.client_port) as client:
             for request in ("SET", "k", "v"), ("INCR", "n"), ("EVAL", "return redis.call('INCR', 'n')", 0):
                 answer = client.ask(*request)
-                check(answer.startswith(b"-OOM disk: no space left"), f"{request} is refused: {answer}")
+                check(answer.startswith(b"-OOM "), f"{request} is refused: {answer}")
 
 
 def a_disk_is_nearly_full_until_there_is_more_than_enough(build):

@@ -121,7 +121,7 @@ static void check_same(struct kv *a, struct kv *b)
     struct kv_stats x, y;
     kv_stats(a, &x);
     kv_stats(b, &y);
-    x.memory_bytes = y.memory_bytes = 0; /* tells of the past */
+    x.memory_bytes = y.memory_bytes = x.store_bytes = y.store_bytes = 0; /* tell of the past */
     ck_assert_mem_eq(&x, &y, sizeof(x));
 }
 

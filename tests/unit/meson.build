@@ -57,6 +57,7 @@ unit_tests = {
   'kv_image': [kv_lib],
   'kv_item': [kv_lib],
   'kv_load': [kv_twin, kv_lib],
+  'kv_memory': [kv_call_text, kv_lib],
   'kv_reload': [kv_twin, kv_lib],
   'kv_save': [kv_lib],
   'kv_scan': [kv_lib],

@@ -222,7 +222,7 @@ static void put_store(const struct node_fact_writer *to, const struct node *node
     put_number(to, "keys", stats.keys);
     put_number(to, "keys_expiring", stats.expiring);
     put_databases(to, node);
-    put_number(to, "store_bytes", stats.memory_bytes);
+    put_number(to, "store_bytes", stats.store_bytes);
     put_number(to, "changes_bytes", stats.changes_bytes);
     put_number(to, "last_version", stats.last_version);
     put_number(to, "log_clock_ms", stats.clock_ms);

@@ -55,7 +55,7 @@ struct peer_summary node_summary(struct node *node)
     summary.commit_index = raft->commit_index;
     summary.applied_index = node->applied_index;
     summary.keys = kv.keys;
-    summary.store_bytes = kv.memory_bytes;
+    summary.store_bytes = kv.store_bytes;
     summary.clients = (uint32_t)clients.clients;
     snprintf(summary.version, sizeof summary.version, "%s", RAFTKV_VERSION);
     return summary;

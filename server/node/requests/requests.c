@@ -123,6 +123,24 @@ const char *node_why_no_room(const struct node *node, size_t size)
     return NULL;
 }
 
+/* Whether the store has room for a write, after the `ahead` bytes of commands that have not committed.
+ * Consumer groups may go on reading a full store until an eighth more is taken. */
+static bool fits_store(const struct node *node, uint64_t ahead, const struct kv_cost *cost)
+{
+    const struct node_waiting *waiting = &node->waiting;
+    const uint64_t limit = node->config->limits.store_bytes;
+    struct kv_stats stats = { 0 };
+
+    if (node->kv != NULL)
+        kv_stats(node->kv, &stats);
+    uint64_t bytes =
+        stats.store_bytes + ahead + waiting->grown + waiting->grown_before + cost->grown;
+    if (cost->grown > 0 && bytes > limit)
+        return false;
+    bytes += (waiting->given + waiting->given_before) * KV_PENDING_BYTES + cost->reserve;
+    return cost->reserve == 0 || bytes <= limit + limit / 8;
+}
+
 const char *node_why_full(const struct node *node, const struct kv_command *command,
                           const struct kv_cost *cost, enum reply_error *error)
 {
@@ -130,8 +148,6 @@ const char *node_why_full(const struct node *node, const struct kv_command *comm
     const struct node_waiting *waiting = &node->waiting;
     size_t size = kv_command_size(command);
     uint64_t ahead = uncommitted_bytes(node) + waiting->size + node->scripts.commands.size;
-    uint64_t grown_ahead = ahead + waiting->grown + waiting->grown_before;
-    struct kv_stats stats = { 0 };
 
     *error = REPLY_NO_SPACE;
     if (size > limits->uncommitted_bytes)
@@ -146,9 +162,7 @@ const char *node_why_full(const struct node *node, const struct kv_command *comm
         return "nothing commits: the disks of a majority are not responding";
 
     *error = REPLY_NO_SPACE;
-    if (node->kv != NULL)
-        kv_stats(node->kv, &stats);
-    if (cost->grown > 0 && stats.memory_bytes + grown_ahead + cost->grown > limits->store_bytes)
+    if (!fits_store(node, ahead, cost))
         return "memory (StoreBytes): delete keys, or raise the limit";
     return node_why_no_room(node, size);
 }

@@ -205,6 +205,12 @@ void node_count_command(struct node_waiting *waiting, size_t size, const struct 
     waiting->grown += cost->grown > size ? cost->grown - size : 0;
     waiting->moved += cost->moved;
     waiting->given += cost->given;
+    waiting->added += cost->added;
+    if (cost->collection > 0) {
+        waiting->collection_batch = waiting->batch_last;
+        if (waiting->collection < cost->collection)
+            waiting->collection = cost->collection;
+    }
     waiting->commands++;
 }
 
@@ -308,6 +314,8 @@ static struct kv_pending pending(const struct node *node)
         .grown = grown,
         .given = waiting->given + waiting->given_before,
         .element = waiting->element_size_max,
+        .added = waiting->added + waiting->added_before,
+        .collection = waiting->collection,
     };
 }
 
@@ -341,7 +349,7 @@ void node_wait_for_entry(struct node *node, struct client *client, const struct 
     op.is_write = true;
     op_list_push(&batch->ops, &op, NULL);
     batch->members = (struct group_members){ 0 };
-    batch->grown = batch->moved = batch->given = 0;
+    batch->grown = batch->moved = batch->given = batch->added = 0;
     batch->index = node->raft.last_index;
     batch->proposed_ns = node->now_ns;
     client_set_mark(client, waiting->batch_last++);
@@ -351,7 +359,7 @@ static void empty_turns_batch(struct node_waiting *waiting)
 {
     waiting->commands = 0;
     waiting->size = 0;
-    waiting->grown = waiting->moved = waiting->given = 0;
+    waiting->grown = waiting->moved = waiting->given = waiting->added = 0;
 }
 
 /* -- The turn's batch and round ---------------------------------------------------------------- */
@@ -383,10 +391,12 @@ void node_propose_batch(struct node *node)
     batch->grown = waiting->grown;
     batch->moved = waiting->moved;
     batch->given = waiting->given;
+    batch->added = waiting->added;
     batch->members = node->group.members;
     waiting->grown_before += waiting->grown;
     waiting->moved_before += waiting->moved;
     waiting->given_before += waiting->given;
+    waiting->added_before += waiting->added;
     waiting->batch_last++;
 
     node->counters.batches++;
@@ -554,6 +564,7 @@ void node_fail_waiting(struct node *node, const char *why)
     waiting->round_first = waiting->round_last;
     waiting->batch_first = ++waiting->batch_last;
     waiting->grown_before = waiting->moved_before = waiting->given_before = 0;
+    waiting->added_before = waiting->collection = 0;
     empty_turns_batch(waiting);
     if (node->large.is_taken)
         node_drop_large(node);
@@ -596,6 +607,9 @@ void node_end_batch(struct node *node)
     waiting->grown_before -= batch->grown;
     waiting->moved_before -= batch->moved;
     waiting->given_before -= batch->given;
+    waiting->added_before -= batch->added;
+    if (waiting->collection_batch <= waiting->batch_first)
+        waiting->collection = 0;
     waiting->batch_first++;
     node_group_passed(node, batch->members);
     node_answer_reads(node, &batch->after, &waiting->ended);

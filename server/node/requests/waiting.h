@@ -29,9 +29,9 @@ struct node;
 struct node_batch {
     uint64_t index;
     uint64_t proposed_ns;
-    uint64_t grown; /* bytes that it may add to the store, besides its commands' own */
-    uint64_t moved; /* bytes that it may copy or read there */
-    uint64_t given; /* see struct kv_pending */
+    uint64_t grown;        /* bytes that it may add to the store, besides its commands' own */
+    uint64_t moved;        /* bytes that it may copy or read there */
+    uint64_t given, added; /* see struct kv_pending */
     struct group_members members;
     struct op_list ops, after;
 };
@@ -52,17 +52,19 @@ struct node_waiting {
     size_t size, capacity;
     uint32_t commands;
     uint64_t grown, moved; /* upper bounds for its calls: added to the store; copied or read */
-    uint64_t given;        /* see struct kv_pending */
+    uint64_t given, added; /* see struct kv_pending */
     struct op_list ops;
     struct op_spares spares; /* lists of ended batches and rounds, for new ones */
 
     /* A ring of batches by number. Numbers are never reused, so the mark of a connection never
      * refers to a later batch. The last batch is open: it has no index yet. */
     struct node_batch batches[NODE_BATCHES_MAX];
-    uint64_t batch_first, batch_last;                  /* begin at 1 */
-    uint32_t value_size_max, element_size_max;         /* the longest since the ring was empty */
-    bool takes_values;                                 /* since then too: see struct kv_pending */
-    uint64_t grown_before, moved_before, given_before; /* sums over all of them */
+    uint64_t batch_first, batch_last;          /* begin at 1 */
+    uint32_t value_size_max, element_size_max; /* the longest since the ring was empty */
+    bool takes_values;                         /* since then too: see struct kv_pending */
+    uint64_t grown_before, moved_before, given_before, added_before; /* sums over all of them */
+    /* See struct kv_pending. It holds until the batch of this number has ended. */
+    uint64_t collection, collection_batch;
     struct node_round rounds[NODE_ROUNDS_MAX]; /* a ring; the last round still collects reads */
     uint64_t round_first, round_last;
     uint64_t ticket_last, ticket_confirmed; /* see node_confirm_leader() */

@@ -150,7 +150,7 @@ static void begin(struct node *node)
     own->waits_for_disk = false;
     logger_write(&node->logger, LOGGER_INFO, "saving a snapshot",
                  "index=%" PRIu64 " keys=%" PRIu64 " store_bytes=%" PRIu64, pos.index, stats.keys,
-                 stats.memory_bytes);
+                 stats.store_bytes);
 }
 
 static void save_slice(struct node *node)

@@ -1,0 +1,208 @@
+/* What a store counts against StoreBytes is enough to load it again, and what it no longer needs, it
+ * gives back. */
+#include <check.h>
+#include <inttypes.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "kv/call.h"
+#include "tests/unit/kv_call_text.h"
+#include "tests/unit/kv_counting_allocator.h"
+
+#define LENGTH_OF(array) ((int)(sizeof(array) / sizeof((array)[0])))
+#define ELEMENT_MAX 5000u
+#define COLLECTION_BYTES 150000u
+#define COPIES 12
+
+static const uint8_t hash_key[KV_HASH_KEY_SIZE] = "sixteen byte key";
+static struct counting counting;
+static struct kv *kv;
+
+static void open_kv(void)
+{
+    counting = (struct counting){ .fill = 0xa5 };
+    const struct kv_allocator allocator = counting_allocator(&counting);
+    kv = kv_new(&allocator, hash_key);
+}
+
+static void close_kv(void)
+{
+    kv_free(kv);
+    ck_assert_uint_eq(counting.blocks, 0);
+}
+
+static struct kv_stats stats_of(const struct kv *store)
+{
+    struct kv_stats stats;
+
+    kv_stats(store, &stats);
+    return stats;
+}
+
+/* Applies a call in the words of kv_call_text.h, and returns what it was to cost. */
+__attribute__((format(printf, 1, 2))) static struct kv_cost run(const char *format, ...)
+{
+    char text[256];
+    uint8_t bytes[CALL_TEXT_SIZE_MAX];
+    struct kv_call call;
+    struct kv_cost cost;
+    va_list arguments;
+
+    va_start(arguments, format);
+    (void)vsnprintf(text, sizeof text, format, arguments);
+    va_end(arguments);
+    ck_assert_msg(kv_call_decode(bytes, call_from_text(text, bytes), &call), "%s", text);
+    kv_call_cost(kv, &call, NULL, &cost);
+    kv_begin(kv, 1);
+    kv_call(kv, &call, NULL);
+    return cost;
+}
+
+/* Adds `count` different elements of `size` bytes, 8 or more, by LPUSH, SADD, ZADD or HSET. */
+static void add(enum kv_opcode opcode, const char *key, uint32_t count, uint32_t size)
+{
+    static uint8_t element[ELEMENT_MAX], bytes[2 * ELEMENT_MAX + 100];
+
+    for (uint64_t i = 0; i < count; i++) {
+        const double score = (double)i;
+        struct kv_argument arguments[3] = { { (const uint8_t *)key, (uint32_t)strlen(key) },
+                                            { element, size },
+                                            { element, size } };
+        struct kv_call call = { .opcode = opcode,
+                                .value_max = ELEMENT_MAX,
+                                .count = opcode == KV_CALL_ZADD || opcode == KV_CALL_HSET ? 3 : 2,
+                                .arguments = bytes };
+        memcpy(element, &i, sizeof i);
+        if (opcode == KV_CALL_ZADD)
+            arguments[1] = (struct kv_argument){ (const uint8_t *)&score, sizeof score };
+        for (uint32_t j = 0; j < call.count; j++)
+            call.arguments_size += kv_argument_encode(&arguments[j], bytes + call.arguments_size);
+        kv_call(kv, &call, NULL);
+    }
+}
+
+static void finish_background_work(void)
+{
+    while (kv_has_cleared(kv))
+        kv_free_cleared(kv, 1024);
+}
+
+static void load_item(void *context, const struct kv_item *item)
+{
+    ck_assert(kv_load_item(*(struct kv **)context, item));
+}
+
+/* The memory of the store after a restart. */
+static uint64_t loaded_bytes(void)
+{
+    struct counting own = { .fill = 0xa5 };
+    const struct kv_allocator allocator = counting_allocator(&own);
+    struct kv_image image;
+    struct kv *loaded;
+
+    kv_save_start(kv, load_item, &loaded, &image);
+    loaded = kv_load_start(&allocator, hash_key, &image);
+    while (kv_save_step(kv, 65536)) {
+    }
+    ck_assert(kv_load_end(loaded));
+    const struct kv_stats stats = stats_of(loaded);
+    ck_assert_uint_eq(stats.store_bytes, stats.memory_bytes);
+    kv_free(loaded);
+    return stats.memory_bytes;
+}
+
+/* -- Copies ------------------------------------------------------------------------------------ */
+
+static const enum kv_opcode adders[] = { KV_CALL_LPUSH, KV_CALL_SADD, KV_CALL_ZADD, KV_CALL_HSET };
+/* On both sides of the sizes at which an element gets a page, a rounded one, and a block. */
+static const uint32_t sizes[] = { 8, 100, 145, 146, 237, 250, 1004, 1005, ELEMENT_MAX };
+
+START_TEST(copies_count_as_much_as_they_take_after_a_restart)
+{
+    const uint32_t size = sizes[_i / LENGTH_OF(adders)];
+
+    add(adders[_i % LENGTH_OF(adders)], "big", COLLECTION_BYTES / size, size);
+    const struct kv_stats alone = stats_of(kv);
+    ck_assert_uint_eq(alone.store_bytes, alone.memory_bytes);
+    for (int i = 0; i < COPIES; i++) {
+        const uint64_t before = stats_of(kv).store_bytes;
+        const uint64_t grown = run("COPY big copy%d", i).grown;
+        ck_assert_uint_le(stats_of(kv).store_bytes, before + grown + (i == 0 ? 65536 : 1024));
+    }
+    const uint64_t counted = stats_of(kv).store_bytes, loaded = loaded_bytes();
+    ck_assert_uint_le(loaded, counted);
+    ck_assert_uint_le(counted, loaded + loaded / 2);
+}
+END_TEST
+
+static const char *const removals[] = { "DELETE copy", "SET copy v", "LTRIM copy ; 0 0",
+                                        "RENAME copy big", "EXPIRE copy ; -1 FROM_NOW" };
+
+START_TEST(a_copy_that_goes_makes_room)
+{
+    add(KV_CALL_LPUSH, "big", 10000, 100);
+    const uint64_t alone = stats_of(kv).store_bytes;
+    run("COPY big copy");
+    ck_assert_uint_gt(stats_of(kv).store_bytes, alone + 1000000);
+    run("%s", removals[_i]);
+    finish_background_work();
+    run("GET none");
+    ck_assert_uint_lt(stats_of(kv).store_bytes, alone + 10000);
+}
+END_TEST
+
+/* Such a database is put aside whole, with its roots. */
+START_TEST(copies_go_with_a_large_database)
+{
+    add(KV_CALL_LPUSH, "big", 10000, 100);
+    const uint64_t alone = stats_of(kv).store_bytes;
+    for (int i = 0; i < 2000; i++)
+        run("COPY big copy%d ; 1 TO_GIVEN", i);
+    run("SWAP ; 1 2");
+    ck_assert_uint_gt(stats_of(kv).store_bytes, 2000 * UINT64_C(1000000));
+    run("2 CLEAR");
+    ck_assert_uint_lt(stats_of(kv).store_bytes, alone + 200000);
+}
+END_TEST
+
+/* The source of the last COPY is small, or missing, before the transaction. */
+static const char *const detours[] = {
+    "RENAME big a | COPY a b",
+    "COPY big a | DELETE big | COPY a b",
+    "MOVE big big ; 1 | 1 COPY big b",
+    "SWAP ; 0 1 | 1 COPY big b",
+    "SSTORE a big ; 1 | DELETE big | COPY a b | COPY a c | COPY a d",
+};
+
+START_TEST(a_copy_costs_what_its_source_is_by_then)
+{
+    add(KV_CALL_SADD, "big", 10000, 100);
+    run("1 SET k v");
+    const uint64_t before = stats_of(kv).store_bytes;
+    const uint64_t grown = run("TOGETHER | %s", detours[_i]).grown;
+    finish_background_work();
+    ck_assert_uint_gt(stats_of(kv).store_bytes, before + 900000);
+    ck_assert_uint_le(stats_of(kv).store_bytes, before + grown);
+}
+END_TEST
+
+int main(void)
+{
+    TCase *tc = tcase_create("memory");
+    tcase_set_timeout(tc, 60);
+    tcase_add_checked_fixture(tc, open_kv, close_kv);
+    tcase_add_loop_test(tc, copies_count_as_much_as_they_take_after_a_restart, 0,
+                        LENGTH_OF(adders) * LENGTH_OF(sizes));
+    tcase_add_loop_test(tc, a_copy_that_goes_makes_room, 0, LENGTH_OF(removals));
+    tcase_add_test(tc, copies_go_with_a_large_database);
+    tcase_add_loop_test(tc, a_copy_costs_what_its_source_is_by_then, 0, LENGTH_OF(detours));
+
+    Suite *suite = suite_create("kv_memory");
+    suite_add_tcase(suite, tc);
+    SRunner *runner = srunner_create(suite);
+    srunner_run_all(runner, CK_ENV);
+    int failed = srunner_ntests_failed(runner);
+    srunner_free(runner);
+    return failed == 0 ? EXIT_SUCCESS : EXIT_FAILURE;
+}
