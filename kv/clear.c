@@ -139,7 +139,7 @@ static struct kv **find_cleared(struct store *store)
 bool kv_has_cleared(const struct kv *kv)
 {
     return kv->store->freed != NULL || *find_cleared(kv->store) != NULL ||
-           kv->store->pages.dropped != 0 || kv->store->stale_count > 0;
+           kv->store->pages.dropped != 0 || kv->store->stale.count > 0;
 }
 
 static struct kv *take_from_list(struct store *store)

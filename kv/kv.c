@@ -29,6 +29,7 @@ struct kv *kv_new(const struct kv_allocator *allocator, const uint8_t *hash_key)
     memset(store, 0, sizeof(*store));
     store->memory = memory;
     pages_init(&store->pages, allocator, hash_key);
+    array_init(&store->stale, sizeof(struct stale_key));
     changes_init(&store->own_changes, allocator);
     store->changes = &store->own_changes;
     for (uint32_t i = 0; i < KV_ALL_DATABASES; i++) {
@@ -103,7 +104,8 @@ struct kv *kv_free_some(struct kv *kv, uint32_t blocks)
 
     kv_save_stop(kv);
     kv_release_arrivals(kv);
-    store->stale_count = 0;
+    if (array_release(&store->stale, &store->memory, blocks) == 0)
+        return kv;
     if (kv_has_cleared(kv)) {
         kv_free_cleared(kv, blocks);
         return kv;

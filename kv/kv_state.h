@@ -54,7 +54,6 @@ struct arrival {
 };
 
 /* A sorted set whose index is to be swept (sweep.c). */
-#define KV_STALE_MAX 256
 struct stale_key {
     uint64_t hash;
     uint32_t slot;
@@ -108,8 +107,7 @@ struct store {
      * in that list no more. */
     struct kv *cleared, *freed;
     uint64_t cleared_bytes;
-    struct stale_key stale[KV_STALE_MAX];
-    uint32_t stale_count;
+    struct array stale; /* struct stale_key */
     bool is_loading;
     struct kv_image expected; /* while it is loading: what it shall be */
     uint64_t loaded_keys;

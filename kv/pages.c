@@ -17,9 +17,47 @@ struct long_string {
 } __attribute__((packed, aligned(4)));
 #define LONG_STRING_HERE_MAX (PAGE_SIZE_MAX - sizeof(struct long_string))
 
-static struct page_place *place_of(const struct pages *pages, uint32_t id)
+/* -- Ids --------------------------------------------------------------------------------------- */
+
+#define CHUNK_SIZE (PAGE_CHUNK_IDS * sizeof(struct page_place))
+
+static uint32_t take_id(struct pages *pages)
 {
-    return (struct page_place *)array_at(&pages->places, id - 1);
+    if (pages->open == 0) {
+        *(struct page_chunk *)array_push(&pages->chunks, &pages->memory) =
+            (struct page_chunk){ .places = NULL };
+        pages->open = pages->chunks.count;
+    }
+    const uint32_t number = pages->open - 1;
+    struct page_chunk *chunk = array_at(&pages->chunks, number);
+    if (chunk->places == NULL) {
+        chunk->places = memory_alloc(&pages->memory, CHUNK_SIZE);
+        chunk->unused = 0;
+        for (uint32_t i = 0; i < PAGE_CHUNK_IDS; i++)
+            chunk->places[i] = (struct page_place){ .handle = i + 1, .holders = NO_PAGE };
+    }
+    const uint32_t i = chunk->unused;
+    chunk->unused = (uint8_t)chunk->places[i].handle;
+    if (++chunk->used == PAGE_CHUNK_IDS)
+        pages->open = chunk->next_open;
+    return number * PAGE_CHUNK_IDS + i + 1;
+}
+
+static void give_id_back(struct pages *pages, uint32_t id)
+{
+    const uint32_t number = (id - 1) / PAGE_CHUNK_IDS, i = (id - 1) % PAGE_CHUNK_IDS;
+    struct page_chunk *chunk = array_at(&pages->chunks, number);
+
+    chunk->places[i] = (struct page_place){ .handle = chunk->unused, .holders = NO_PAGE };
+    chunk->unused = (uint8_t)i;
+    if (chunk->used-- == PAGE_CHUNK_IDS) {
+        chunk->next_open = pages->open;
+        pages->open = number + 1;
+    }
+    if (chunk->used == 0) {
+        memory_release(&pages->memory, chunk->places, CHUNK_SIZE);
+        chunk->places = NULL;
+    }
 }
 
 /* -- Life -------------------------------------------------------------------------------------- */
@@ -35,7 +73,7 @@ static uint32_t block_size(uint32_t size)
 
 static struct page *set_block(struct pages *pages, uint32_t id, uint32_t handle)
 {
-    struct page_place *place = place_of(pages, id);
+    struct page_place *place = page_place(pages, id);
     place->handle = handle;
     place->page = (struct page *)slab_at(&pages->slab, handle);
     return place->page;
@@ -54,14 +92,9 @@ static void free_block(struct pages *pages, uint32_t handle)
 
 uint32_t page_new(struct pages *pages, uint8_t level, uint32_t size)
 {
-    uint32_t id = pages->unused;
-    if (id == 0) {
-        (void)array_push(&pages->places, &pages->memory);
-        id = pages->places.count;
-    } else {
-        pages->unused = place_of(pages, id)->handle;
-    }
-    place_of(pages, id)->holders = 1;
+    const uint32_t id = take_id(pages);
+
+    page_place(pages, id)->holders = 1;
     *new_block(pages, id, size) = (struct page){ .id = id, .size = (uint16_t)size, .level = level };
     return id;
 }
@@ -69,7 +102,7 @@ uint32_t page_new(struct pages *pages, uint8_t level, uint32_t size)
 struct page *page_change(struct pages *pages, uint32_t id, const struct page_part *part)
 {
     struct page *page = page_at(pages, id), *changed = page;
-    const uint32_t old = place_of(pages, id)->handle, rest = page->size - part->to;
+    const uint32_t old = page_place(pages, id)->handle, rest = page->size - part->to;
     const uint32_t size = part->from + part->size + rest;
 
     if (size == page->size) { /* nothing else moves */
@@ -106,11 +139,9 @@ static void free_long_bytes(struct pages *pages, const struct page *page)
 
 void page_free(struct pages *pages, uint32_t id)
 {
-    struct page_place *place = place_of(pages, id);
     free_long_bytes(pages, page_at(pages, id));
-    free_block(pages, place->handle);
-    *place = (struct page_place){ .handle = pages->unused, .holders = NO_PAGE };
-    pages->unused = id;
+    free_block(pages, page_place(pages, id)->handle);
+    give_id_back(pages, id);
 }
 
 void pages_init(struct pages *pages, const struct kv_allocator *allocator, const uint8_t *hash_key)
@@ -123,17 +154,26 @@ void pages_init(struct pages *pages, const struct kv_allocator *allocator, const
     /* 5 modulo 8: these have the most different powers. */
     pages->factor = (hash_key_derive(hash_key, 5).k0 & ~UINT64_C(7)) | 5;
     slab_init(&pages->slab);
-    array_init(&pages->places, sizeof(struct page_place));
+    array_init(&pages->chunks, sizeof(struct page_chunk));
 }
 
 uint32_t pages_release(struct pages *pages, uint32_t blocks)
 {
     pages->dropped = 0; /* or pages_give_back() would look for those that are gone */
-    for (; pages->places.count > 0 && blocks > 0; blocks--) {
-        uint32_t last = pages->places.count;
-        if (place_of(pages, last)->holders != NO_PAGE)
-            free_long_bytes(pages, page_at(pages, last));
-        array_pop(&pages->places, &pages->memory);
+    while (pages->chunks.count > 0 && blocks > 0) {
+        const struct page_chunk *last = array_at(&pages->chunks, pages->chunks.count - 1);
+        const uint32_t first = (pages->chunks.count - 1) * PAGE_CHUNK_IDS + 1;
+        for (uint32_t i = 0; last->used > 0 && blocks > 0; i++) {
+            if (last->places[i].holders == NO_PAGE)
+                continue;
+            free_long_bytes(pages, last->places[i].page);
+            give_id_back(pages, first + i);
+            blocks--;
+        }
+        if (blocks > 0) {
+            array_pop(&pages->chunks, &pages->memory);
+            blocks--;
+        }
     }
     return slab_release(&pages->slab, &pages->memory, blocks);
 }
@@ -142,13 +182,13 @@ uint32_t pages_release(struct pages *pages, uint32_t blocks)
 
 void page_hold(struct pages *pages, uint32_t id)
 {
-    place_of(pages, id)->holders++;
+    page_place(pages, id)->holders++;
     pages->shared++;
 }
 
 void page_drop(struct pages *pages, uint32_t id)
 {
-    struct page_place *place = place_of(pages, id);
+    struct page_place *place = page_place(pages, id);
     assert(place->holders > 0 && place->holders != NO_PAGE);
     if (place->holders > 1) {
         place->holders--;
@@ -186,7 +226,7 @@ static void each_inner(struct pages *pages, const struct page *page, visit *each
 
 struct page *page_own(struct pages *pages, uint32_t *id)
 {
-    if (place_of(pages, *id)->holders > 1) {
+    if (page_place(pages, *id)->holders > 1) {
         const struct page *shared = page_at(pages, *id);
         uint32_t copied = page_new(pages, shared->level, shared->size);
         struct page *copy = page_at(pages, copied);
@@ -205,7 +245,7 @@ bool pages_give_back(struct pages *pages, uint32_t count)
     const uint64_t before = pages->memory.bytes;
     for (; pages->dropped != 0 && count > 0; count--) {
         uint32_t id = pages->dropped;
-        pages->dropped = place_of(pages, id)->holders;
+        pages->dropped = page_place(pages, id)->holders;
         each_inner(pages, page_at(pages, id), page_drop);
         page_free(pages, id);
     }

@@ -36,8 +36,8 @@
 struct pages {
     struct memory memory; /* of all pages and their table */
     struct slab slab;
-    struct array places; /* struct page_place, by id - 1 */
-    uint32_t unused;     /* the first id without a page; or 0 */
+    struct array chunks; /* struct page_chunk, by (id - 1) / PAGE_CHUNK_IDS */
+    uint32_t open;       /* 1 + the number of the first chunk with an unused id; or 0 */
     uint32_t dropped;    /* the first page without a holder; or 0 */
     /* About how much memory the dropped pages and those below them take: too much if others hold
      * some of them. */
@@ -76,17 +76,33 @@ struct page {
     uint8_t content[];
 };
 
-/* Where a page is. Lists of ids go through the field that says nothing else at the time. */
+/* Where a page is. Lists go through the field that says nothing else at the time. */
 struct page_place {
     struct page *page;
-    uint32_t handle;  /* without a page: the next such id */
+    uint32_t handle;  /* without a page: the next such place of its chunk */
     uint32_t holders; /* in the list of dropped pages: the next one */
 };
+
+/* The places of consecutive ids. They have memory only while one of them has a page, so the table
+ * shrinks when collections go, though ids stay. */
+#define PAGE_CHUNK_IDS 128u
+struct page_chunk {
+    struct page_place *places; /* PAGE_CHUNK_IDS of them; NULL: none is used */
+    uint32_t next_open;        /* as `open` in struct pages */
+    uint8_t used, unused;      /* how many have a page; the first one that has none */
+};
+
+static inline struct page_place *page_place(const struct pages *pages, uint32_t id)
+{
+    const struct page_chunk *chunk = array_at(&pages->chunks, (id - 1) / PAGE_CHUNK_IDS);
+
+    return &chunk->places[(id - 1) % PAGE_CHUNK_IDS];
+}
 
 /* The pointer is valid until any page is freed or resized. */
 static inline struct page *page_at(const struct pages *pages, uint32_t id)
 {
-    return ((const struct page_place *)array_at(&pages->places, id - 1))->page;
+    return page_place(pages, id)->page;
 }
 /* A page with one holder; its content is not set. Returns its id. */
 uint32_t page_new(struct pages *pages, uint8_t level, uint32_t size);

@@ -3,9 +3,16 @@
  * does this when it likes.
  *
  * A set is noted whenever it is written with such an index, under whatever name. A note names a
- * bucket, in all databases, so that it needs no memory and outlives SWAPDB. A set that finds no room
- * for its note has to wait for its next write. */
+ * bucket, in all databases, so that it needs no copy of the key and outlives SWAPDB. */
 #include "kv/job.h"
+
+/* A new note is compared with so many of the latest. A second note of one set does no harm. */
+#define NOTES_COMPARED 256u
+
+static const struct stale_key *note_at(const struct store *store, uint32_t age)
+{
+    return array_at(&store->stale, store->stale.count - 1 - age);
+}
 
 void kv_note_stale(struct kv *kv, const struct place *place, const struct kv_item *item)
 {
@@ -14,11 +21,11 @@ void kv_note_stale(struct kv *kv, const struct place *place, const struct kv_ite
 
     if (!collection_is_wasteful(&value))
         return;
-    for (uint32_t i = 0; i < store->stale_count; i++)
-        if (store->stale[i].hash == place->hash)
+    for (uint32_t i = 0; i < store->stale.count && i < NOTES_COMPARED; i++)
+        if (note_at(store, i)->hash == place->hash)
             return;
-    if (store->stale_count < KV_STALE_MAX)
-        store->stale[store->stale_count++] = (struct stale_key){ place->hash, place->slot };
+    *(struct stale_key *)array_push(&store->stale, &store->memory) =
+        (struct stale_key){ place->hash, place->slot };
 }
 
 /* Returns whether the item needed it. */
@@ -50,8 +57,10 @@ static bool sweep_bucket(struct kv *kv, const struct stale_key *key, uint32_t co
 
 void kv_sweep(struct store *store, uint32_t count)
 {
-    for (; store->stale_count > 0; store->stale_count--)
+    for (uint32_t notes = 0; notes < count && store->stale.count > 0; notes++) {
         for (uint32_t i = 0; i < store->database_count; i++)
-            if (sweep_bucket(&store->databases[i], &store->stale[store->stale_count - 1], count))
+            if (sweep_bucket(&store->databases[i], note_at(store, 0), count))
                 return;
+        array_pop(&store->stale, &store->memory);
+    }
 }

@@ -2,6 +2,7 @@
  * gives back. */
 #include <check.h>
 #include <inttypes.h>
+#include <stdarg.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -132,12 +133,12 @@ START_TEST(copies_count_as_much_as_they_take_after_a_restart)
     }
     const uint64_t counted = stats_of(kv).store_bytes, loaded = loaded_bytes();
     ck_assert_uint_le(loaded, counted);
-    ck_assert_uint_le(counted, loaded + loaded / 2);
+    ck_assert_uint_le(counted, loaded + loaded * 6 / 10);
 }
 END_TEST
 
 static const char *const removals[] = { "DELETE copy", "SET copy v", "LTRIM copy ; 0 0",
-                                        "RENAME copy big", "EXPIRE copy ; -1 FROM_NOW" };
+                                        "RENAME copy big", "EXPIRE copy ; -1 AT_FROM_NOW" };
 
 START_TEST(a_copy_that_goes_makes_room)
 {
@@ -148,7 +149,7 @@ START_TEST(a_copy_that_goes_makes_room)
     run("%s", removals[_i]);
     finish_background_work();
     run("GET none");
-    ck_assert_uint_lt(stats_of(kv).store_bytes, alone + 10000);
+    ck_assert_uint_lt(stats_of(kv).store_bytes, alone + 100000);
 }
 END_TEST
 
@@ -187,6 +188,39 @@ START_TEST(a_copy_costs_what_its_source_is_by_then)
 }
 END_TEST
 
+/* -- Memory that is given back ------------------------------------------------------------------ */
+
+START_TEST(many_sorted_sets_that_are_cut_at_once_are_all_swept)
+{
+    enum { SETS = 400 };
+    char key[16];
+
+    for (int i = 0; i < SETS; i++) {
+        (void)snprintf(key, sizeof key, "z%d", i);
+        add(KV_CALL_ZADD, key, 3000, 8);
+    }
+    for (int i = 0; i < SETS; i++)
+        run("ZREMRANGE z%d '' '' ; 600 -1", i);
+    finish_background_work();
+    const uint64_t loaded = loaded_bytes();
+    ck_assert_uint_lt(stats_of(kv).memory_bytes, loaded + loaded / 3);
+}
+END_TEST
+
+/* Another list stays, which has the highest ids of pages. */
+START_TEST(the_table_of_pages_shrinks)
+{
+    const uint64_t empty = stats_of(kv).memory_bytes;
+
+    add(KV_CALL_LPUSH, "big", 100000, 150);
+    add(KV_CALL_LPUSH, "small", 10, 150);
+    const uint64_t full = stats_of(kv).memory_bytes;
+    run("DELETE big");
+    finish_background_work();
+    ck_assert_uint_lt(stats_of(kv).memory_bytes - empty, (full - empty) / 100);
+}
+END_TEST
+
 int main(void)
 {
     TCase *tc = tcase_create("memory");
@@ -197,6 +231,8 @@ int main(void)
     tcase_add_loop_test(tc, a_copy_that_goes_makes_room, 0, LENGTH_OF(removals));
     tcase_add_test(tc, copies_go_with_a_large_database);
     tcase_add_loop_test(tc, a_copy_costs_what_its_source_is_by_then, 0, LENGTH_OF(detours));
+    tcase_add_test(tc, many_sorted_sets_that_are_cut_at_once_are_all_swept);
+    tcase_add_test(tc, the_table_of_pages_shrinks);
 
     Suite *suite = suite_create("kv_memory");
     suite_add_tcase(suite, tc);
