@@ -138,10 +138,12 @@ static void tell_word(const struct job *job, const char *word)
     job_tell_bytes(job, (const uint8_t *)word, (uint32_t)strlen(word));
 }
 
+/* XSETID and XGROUP can set a count just below the highest number, and entries then take it beyond.
+ * It is told as the highest that these commands accept, so that an export can be imported. */
 static void tell_count(const struct job *job, const char *word, uint64_t count)
 {
     tell_word(job, word);
-    job_tell_number(job, (int64_t)count);
+    job_tell_number(job, count < INT64_MAX ? (int64_t)count : INT64_MAX);
 }
 
 static void tell_id(const struct job *job, const char *word, const struct stream_id *id)
@@ -163,7 +165,7 @@ static void tell_known(const struct job *job, const char *word, uint64_t count_1
     if (count_1 == 0)
         job_tell(job, KV_ANSWER_NULL);
     else
-        job_tell_number(job, (int64_t)(count_1 - 1));
+        job_tell_number(job, (count_1 < INT64_MAX ? (int64_t)count_1 : INT64_MAX) - 1);
 }
 
 static void tell_lag(const struct job *job, const struct stream *stream, const struct group *group)

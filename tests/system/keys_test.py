@@ -401,6 +401,22 @@ def collections_are_carried_too(build):
         check(answer(new, "hash", "--content") != answer(old, "hash", "--content"), "which see one field")
 
 
+def counts_beyond_the_highest_number_are_carried(build):
+    highest = 2 ** 63 - 1
+    with Cluster(build, 1) as cluster, Resp(cluster.start().client_port) as client:
+        for command in (["XADD", "s", "1-0", "f", "v"], ["XSETID", "s", "1-0", "ENTRIESADDED", highest],
+                        ["XGROUP", "CREATE", "s", "g", "$", "ENTRIESREAD", highest - 1],
+                        *(["XADD", "s", f"{ms}-0", "f", "v"] for ms in (2, 3, 4)),
+                        ["XREADGROUP", "GROUP", "g", "ada", "STREAMS", "s", ">"]):
+            client.value(*command)
+        export = answer(cluster, "export")
+        client.value("FLUSHALL")
+        answer(cluster, "import", input=export.encode())
+        info = client.value("XINFO", "STREAM", "s")
+        check(info[info.index(b"entries-added") + 1] == highest, f"the count stays at the highest number: {info}")
+        check(client.value("XPENDING", "s", "g")[0] == 3, "the group has come along")
+
+
 def a_collection_expires_whole(build):
     """Also if its time is shorter than its import, or that is stopped."""
     def lines(key, ttl):
@@ -577,6 +593,7 @@ def an_import_makes_the_same_store(build):
 
 run(any_bytes_go_in_and_out, keys_go_through_other_programs, exit_codes_tell_what_happened, lines_are_commands, what_is_cut_off_stays_out, an_export_is_whole_or_not_there,
     a_strange_node_does_no_harm, what_is_wrong_stands_over_the_progress, collections_are_carried_too, streams_are_carried_whole,
-    a_collection_expires_whole, no_request_of_an_export_keeps_a_node_for_long,
+    counts_beyond_the_highest_number_are_carried, a_collection_expires_whole,
+    no_request_of_an_export_keeps_a_node_for_long,
         what_changes_is_exported_as_of_one_moment,
     an_import_makes_the_same_store, an_import_says_what_it_has_stored, seconds=120)
