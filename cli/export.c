@@ -32,6 +32,7 @@
 #include "cli/store.h"
 #include "cli/walk.h"
 #include "cli/words.h"
+#include "server/os/os_linux.h"
 
 struct export
 {
@@ -184,8 +185,7 @@ static void on_ending(int number)
 
     if (name != NULL)
         (void)unlink(name);
-    (void)signal(number, SIG_DFL);
-    (void)raise(number); /* delivered when the handler returns */
+    os_linux_end_by(number);
 }
 
 /* Deletes the file `name` if a signal ends the process; NULL: no file any more. */

@@ -13,6 +13,11 @@
  * file. */
 int os_linux_begin(void);
 
+/* For the handler of a signal that is to end the process: gives it its default action, which takes
+ * place when the handler returns. The first process of a container, to which the kernel delivers no
+ * such signal, exits with 128 + `number` at once. */
+void os_linux_end_by(int number);
+
 struct os *os_linux_new(void);
 void os_linux_free(struct os *os); /* accepts NULL */
 

@@ -57,7 +57,14 @@ static void say(const char *line)
     (void)report_line(&report, line, strlen(line), REPORT_PATIENCE_MS);
 }
 
-/* The signal has its default action again (SA_RESETHAND), and is delivered when this returns. */
+void os_linux_end_by(int number)
+{
+    if (getpid() == 1) /* pid_namespaces(7) */
+        _exit(128 + number);
+    (void)signal(number, SIG_DFL);
+    (void)raise(number);
+}
+
 static void on_ending(int number)
 {
     if (number == SIGABRT && errno == ENOMEM)
@@ -65,7 +72,7 @@ static void on_ending(int number)
     for (size_t i = 0; i < COUNT(endings); i++)
         if (endings[i].number == number)
             say(endings[i].line);
-    (void)raise(number);
+    os_linux_end_by(number);
 }
 
 static void on_alarm(int number)

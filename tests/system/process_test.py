@@ -7,6 +7,7 @@ import itertools
 import os
 import signal
 import socket
+import subprocess
 import sys
 
 from cluster import (Cluster, Node, Settings, check, eventually, launch, patience, processes_with, run,
@@ -281,10 +282,30 @@ def a_limit_on_the_size_of_files_is_named(build):
         check("ulimit -f" in log.read_text(), f"the limit is named: {log.read_text()}")
 
 
+def the_first_process_of_a_container_ends_by_a_signal(build):
+    """During its start: here it waits for its configuration."""
+    as_first = ["unshare", "--pid", "--fork", "--kill-child"]
+    if subprocess.run([*as_first, "true"], capture_output=True, check=False).returncode != 0:
+        print("  left out: no process namespace can be made here")
+        return
+    with Cluster(build, 1) as cluster:
+        pipe = cluster.directory / "pipe.json"
+        os.mkfifo(pipe)
+        with subprocess.Popen([*as_first, *server_command(build, pipe, 0)], stderr=subprocess.PIPE) as outer:
+            try:
+                with open(pipe, "wb"), open(f"/proc/{outer.pid}/task/{outer.pid}/children", "rb") as children:
+                    os.kill(int(children.read()), signal.SIGTERM)
+                    eventually("it ends", lambda: outer.poll() is not None, 5)
+            finally:
+                outer.kill()
+            check(outer.returncode == 128 + signal.SIGTERM, f"with the code of the signal: {outer.returncode}")
+            check(b"ended by SIGTERM" in outer.stderr.read(), "and says so")
+
+
 run(a_node_without_standard_descriptors_keeps_its_data, a_restored_node_without_them_keeps_its_data,
     a_spawned_node_without_them_keeps_its_data, a_joined_node_without_them_keeps_its_data,
     without_a_null_device_nothing_is_started, a_terminal_that_is_hardly_read_stops_nothing,
     a_terminal_that_stops_what_writes_in_the_background_does_not,
     an_output_without_a_reader_ends_nothing, who_refuses_to_start_does_not_wait_for_a_reader,
-    a_service_manager_hears_of_its_node,
+    a_service_manager_hears_of_its_node, the_first_process_of_a_container_ends_by_a_signal,
     a_limit_on_the_size_of_files_is_named, seconds=60)
