@@ -11,6 +11,8 @@
 #include "server/os/os_linux.h"
 #include "server/os/report.h"
 
+#define OWN_MEMORY_BYTES (32u << 20) /* the program, and the buffers of its turns */
+
 static int refuse(const char *what, const struct error *error)
 {
     report_say("raftkv-server: %s%s", what, error->text);
@@ -83,6 +85,22 @@ static int check_limits(const struct config *config, struct error *error)
                      limit, config->limits.segment_bytes);
 }
 
+/* The kernel would end the node before StoreBytes refuses a write, and again at each start. It is
+ * no mistake, since the store may never grow so far. */
+static void warn_of_memory(const struct config *config)
+{
+    const struct config_limits *limits = &config->limits;
+    const uint64_t has = os_linux_memory_limit("");
+    const uint64_t needs = limits->store_bytes + limits->store_bytes / 8 + limits->changes_bytes +
+                           limits->log_cache_bytes + OWN_MEMORY_BYTES;
+
+    if (needs > has)
+        report_warn("raftkv-server: %s: warning: with a full store a node needs %" PRIu64
+                    " MiB of memory, and its machine or control group has %" PRIu64
+                    " MiB: lower Limits.StoreBytes, or give it more",
+                    config->file, needs >> 20, has >> 20);
+}
+
 static int run(struct os *os, const struct options *options, struct config *config)
 {
     char folder[CONFIG_PATH_MAX];
@@ -145,6 +163,8 @@ static int serve(struct os *os, const struct options *options)
     }
     for (int i = 0; config_warning(&config, os_linux_is_public, i, &error); i++)
         report_warn("raftkv-server: %s", error.text);
+    if (options->action != OPTIONS_VERIFY)
+        warn_of_memory(&config);
     switch (options->action) {
     case OPTIONS_CHECK_CONFIG:
         if (config_is_open(&config, &error))

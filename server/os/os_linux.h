@@ -42,3 +42,7 @@ void os_linux_leave_no_core(void);
 
 /* The largest file that this process may write (ulimit -f); UINT64_MAX: no limit. */
 uint64_t os_linux_file_limit(void);
+
+/* The most memory that this process can have, in bytes: that of the machine, or the limit of its
+ * control group if that is lower. `root` is put before /proc and /sys: "" for this machine's. */
+uint64_t os_linux_memory_limit(const char *root);

@@ -302,10 +302,19 @@ def the_first_process_of_a_container_ends_by_a_signal(build):
             check(b"ended by SIGTERM" in outer.stderr.read(), "and says so")
 
 
+def a_store_that_cannot_fit_into_the_memory_is_warned_of(build):
+    def said(**limits):
+        with Cluster(build, 1, limits=limits) as cluster:
+            return cluster.start().grep("lower Limits.StoreBytes")
+
+    check(said(StoreBytes=1 << 30, LogCacheBytes=1 << 45), "no machine has so much: the node says so, and starts")
+    check(not said(StoreBytes=1 << 20), "a small store is no reason")
+
+
 run(a_node_without_standard_descriptors_keeps_its_data, a_restored_node_without_them_keeps_its_data,
     a_spawned_node_without_them_keeps_its_data, a_joined_node_without_them_keeps_its_data,
     without_a_null_device_nothing_is_started, a_terminal_that_is_hardly_read_stops_nothing,
     a_terminal_that_stops_what_writes_in_the_background_does_not,
     an_output_without_a_reader_ends_nothing, who_refuses_to_start_does_not_wait_for_a_reader,
     a_service_manager_hears_of_its_node, the_first_process_of_a_container_ends_by_a_signal,
-    a_limit_on_the_size_of_files_is_named, seconds=60)
+    a_store_that_cannot_fit_into_the_memory_is_warned_of, a_limit_on_the_size_of_files_is_named, seconds=60)

@@ -72,6 +72,7 @@ unit_tests = {
   'listener': [linux_libs],
   'logger': [leaf_lib],
   'members': [leaf_lib, raft_lib],
+  'memory_limit': [os_lib],
   'node_awaited': [node_requests_lib, kv_lib, leaf_lib],
   'node_clock': [node_lib],
   'node_image': [storage_fixture, node_snapshots_lib, node_members_lib, storage_libs, kv_lib],
