@@ -11,6 +11,7 @@
 #include "server/node/start.h"
 #include "server/node/state.h"
 #include "server/node/turn.h"
+#include "server/script/script.h"
 
 _Static_assert(ENTRY_HEADER_SIZE + KV_COMMAND_HEADER_SIZE + KV_COMMAND_IDENTITY_SIZE +
                        KV_KEY_SIZE_MAX + KV_VALUE_SIZE_MAX <=
@@ -170,6 +171,8 @@ static void note_listening(struct node *node)
         node->config->cluster, node->self->host, node->self->client_port, node->self->log_port,
         node->members.now.count, node_port_text(&node->client_port, clients),
         node_port_text(&node->peer_port, peers), node_port_text(&node->admin_port, operators));
+    if (scripts_lack() != NULL)
+        logger_write(&node->logger, LOGGER_WARN, "scripts will fail", "why=\"%s\"", scripts_lack());
 }
 
 static int start(struct node *node, struct error *error)

@@ -180,6 +180,16 @@ static int os_clock(lua_State *lua)
 
 /* -- cjson ------------------------------------------------------------------------------------- */
 
+const char *scripts_lack(void)
+{
+#ifdef SCRIPT_HAS_CJSON
+    return NULL;
+#else
+    return "this node was built without cjson: install lua-cjson for Lua 5.1 with its header, and "
+           "build it again";
+#endif
+}
+
 #ifdef SCRIPT_HAS_CJSON
 #define DEPTH_MAX 1000
 #define NUMBER_SIZE 16 /* also stands for the work */
@@ -338,6 +348,8 @@ static int find_global(lua_State *lua)
     lua_getfield(lua, LUA_REGISTRYINDEX, library_key);
     lua_pushvalue(lua, 2);
     lua_rawget(lua, -2);
+    if (lua_isnil(lua, -1) && name != NULL && strcmp(name, "cjson") == 0)
+        return luaL_error(lua, "%s", scripts_lack());
     if (lua_isnil(lua, -1))
         return luaL_error(lua, "Script attempted to access nonexistent global variable '%s'",
                           name == NULL ? "?" : name);

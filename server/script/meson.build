@@ -9,9 +9,16 @@ if lua_dep.found()
     'bit.c', 'first_line.c', 'json.c', 'library.c', 'msgpack.c', 'pattern.c', 'redis.c', 'run.c', 'struct.c',
   ]
   script_deps += [lua_dep, lua_cjson_dep]
-  script_args += lua_cjson_dep.found() ? ['-DSCRIPT_HAS_CJSON'] : []
+  if lua_cjson_dep.found()
+    script_args += ['-DSCRIPT_HAS_CJSON']
+  else
+    warning('lua5.1-cjson is missing: scripts that use cjson will fail, BullMQ\'s among them')
+  endif
 else
   script_sources += ['without.c']
+  if get_option('lua').auto()
+    warning('Lua 5.1 is missing: all scripts will fail')
+  endif
 endif
 script_lib = static_library('script', script_sources, c_args: script_args,
   dependencies: script_deps, include_directories: root_inc)

@@ -40,6 +40,9 @@ struct script {
     struct script_budget *budget;
 };
 
+/* What this program lacks for scripts, as a sentence; NULL: nothing. */
+const char *scripts_lack(void);
+
 /* `memory_max`: the most bytes that the interpreter may use in total. NULL: out of memory. */
 struct scripts *scripts_new(const struct script_host *host, size_t memory_max);
 void scripts_change_memory(struct scripts *scripts, size_t memory_max);

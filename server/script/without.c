@@ -11,6 +11,11 @@ struct scripts {
 static const char missing[] =
     "ERR this node was built without scripts: build it with -Dlua=enabled";
 
+const char *scripts_lack(void)
+{
+    return missing + sizeof "ERR";
+}
+
 struct scripts *scripts_new(const struct script_host *host, size_t memory_max)
 {
     (void)host, (void)memory_max;

@@ -130,6 +130,7 @@ endif
 script_tests = {
   'script': [kv_call_text, script_lib, client_lib, kv_lib, leaf_lib],
   'script_library': [script_lib, client_lib, kv_lib, leaf_lib],
+  'script_without_cjson': [script_lib, client_lib, kv_lib, leaf_lib],
 }
 if lua_dep.found()
   unit_tests += script_tests
