@@ -1,4 +1,4 @@
-# ./dev deb && docker build -t raftkv . && docker run -p 9000:9000 -v raftkv:/var/lib/raftkv raftkv
+# On Debian 12: ./dev deb && docker build -t raftkv . && docker run -p 9000:9000 -v raftkv:/var/lib/raftkv raftkv
 # For a node of a larger cluster: mount its /etc/raftkv/server.json, with an AdminPort of 7000, and end with its Id.
 FROM debian:bookworm-slim
 COPY debian/container.json /etc/raftkv/server.json
