@@ -303,6 +303,9 @@ enum users_need {
 };
 /* Whether the client's requests have to wait for that. */
 bool client_may_have_lost_rights(const struct client *client);
+/* Whether its certificate names no user, and its requests cannot say so to the leader: this node has
+ * not applied feature level 5. It may be far behind, and know none of the users. */
+bool client_is_unproven_guest(const struct client *client);
 /* Whether the request may be carried out now. If not, `step` is set: STEP_DONE if it is refused. */
 bool client_await_users(struct client *client, enum users_need need, enum step *step);
 /* Takes the owner's answer to the question. `refusal`: NULL, or why there is none. */

@@ -153,6 +153,14 @@ static enum step hand_over(struct client *client, const struct request *request,
     return STEP_DONE;
 }
 
+/* Not the questions of SUBSCRIBE and WATCH, whose answers the client does not see. */
+static bool is_about_keys(const struct request *request)
+{
+    if (request->type != REQUEST_CALL)
+        return request->type == REQUEST_SCRIPT || request->type == REQUEST_WAIT;
+    return request->call.opcode != KV_CALL_SAY && request->call.opcode != KV_CALL_VERSION;
+}
+
 /* Requests that the node carries out by itself. Snapshots are what an operator saves of a cluster that
  * has lost its majority. */
 static enum users_need need_of(const struct client *client, const struct request *request)
@@ -160,6 +168,8 @@ static enum users_need need_of(const struct client *client, const struct request
     const bool is_snapshot =
         request->type == REQUEST_SNAPSHOT || request->type == REQUEST_SNAPSHOT_SAVE;
 
+    if (client_is_unproven_guest(client) && is_about_keys(request))
+        return USERS_NEEDED;
     if ((!is_snapshot && request->type != REQUEST_SCRIPTS) || !client_may_have_lost_rights(client))
         return USERS_NOT_NEEDED;
     return is_snapshot ? USERS_WANTED : USERS_NEEDED;

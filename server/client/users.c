@@ -38,6 +38,11 @@ bool client_may_have_lost_rights(const struct client *client)
     return client->clients->users.count > 0 && client->rights != &rights_of_file;
 }
 
+bool client_is_unproven_guest(const struct client *client)
+{
+    return client->proof == RIGHTS_PROOF_GUEST && client->clients->level < ENTRY_LEVEL_0_3;
+}
+
 /* A read that says nothing. */
 static enum step ask(struct client *client)
 {

@@ -2568,7 +2568,8 @@ START_TEST(only_a_loss_refuses_a_request_that_is_under_way)
     ck_assert_msg(clients_have_rights(world.clients, mark | UINT64_C(0x11111111) << 32, &rights) ==
                       changes_under_way[_i].is_carried_out,
                   "%s, then %s", changes_under_way[_i].before, changes_under_way[_i].change);
-    ck_assert(!clients_have_rights(world.clients, mark, &rights)); /* its password may be gone */
+    ck_assert_int_eq(clients_have_rights(world.clients, mark, &rights), /* without a proof */
+                     strcmp(changes_under_way[_i].change, "nopass") == 0);
     world_release(&world);
     kv_free(kv);
 }
@@ -2589,9 +2590,34 @@ START_TEST(a_certificate_of_no_user_counts_only_while_there_are_none)
         change_user(kv, i == 0 ? "reader" : KV_DEFAULT_USER, "on");
         ck_assert(!clients_have_rights(world.clients, guest, &rights));
         ck_assert(clients_have_rights(world.clients, plain, &rights));
+        ck_assert(
+            clients_have_rights(world.clients, RIGHTS_MARK_OPEN, &rights)); /* of a new node */
     }
     world_release(&world);
     kv_free(kv);
+}
+END_TEST
+
+/* A node without a store knows no users, and no feature level at which it could pass the proof on. */
+START_TEST(a_node_that_cannot_name_a_guest_to_the_leader_catches_up_first)
+{
+    world_init(&world, &usual);
+    clients_set_level(world.clients, _i == 0 ? 0 : ENTRY_LEVEL_KNOWN, 0);
+    peer_open(&world, &peer);
+    expect_talk(&world, &peer, "ping\r\n", "+PONG\r\n");
+    CLIENT_OF(world.clients->all.next, in_all)->proof = RIGHTS_PROOF_GUEST;
+    world.manner = WHEN_TOLD;
+    peer_say(&peer, "get a\r\n", 7);
+    settle(&world, &peer);
+    ck_assert_uint_eq(world.pending_count, 1);
+    ck_assert_int_eq(world.pending[world.pending_first].opcode,
+                     _i == 0 ? KV_CALL_SAY : KV_CALL_GET);
+    world.manner = AT_ONCE;
+    complete(&world, 1);
+    settle(&world, &peer);
+    expect_in(&peer, "+PONG\r\n$1\r\na\r\n");
+    peer_close(&peer);
+    world_release(&world);
 }
 END_TEST
 
@@ -3487,6 +3513,8 @@ int main(void)
     tcase_add_loop_test(tcase, only_a_loss_refuses_a_request_that_is_under_way, 0,
                         (int)(sizeof changes_under_way / sizeof changes_under_way[0]));
     tcase_add_test(tcase, a_certificate_of_no_user_counts_only_while_there_are_none);
+    tcase_add_loop_test(tcase, a_node_that_cannot_name_a_guest_to_the_leader_catches_up_first, 0,
+                        2);
     tcase_add_test(tcase, rules_that_are_refused_today_still_load);
     tcase_add_loop_test(tcase, what_a_node_answers_by_itself_is_judged_by_the_newest_users, 0,
                         OWN_REQUESTS);

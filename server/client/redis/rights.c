@@ -339,7 +339,7 @@ bool users_have(const struct users *users, uint64_t mark, const struct rights **
     for (uint32_t i = 0; i < users->count && *rights == NULL; i++)
         if (rights_include(users->all[i], of_user))
             *rights = users->all[i];
-    return *rights != NULL && proof != RIGHTS_PROOF_UNKNOWN && users_let_in(users, *rights, proof);
+    return *rights != NULL && users_let_in(users, *rights, proof);
 }
 
 static uint32_t proof_of(const char *hash)

@@ -44,7 +44,7 @@ extern const struct rights rights_of_file, rights_of_nobody;
 
 /* A proof is the first 32 bits of a password's hash, or one of these. */
 enum {
-    RIGHTS_PROOF_UNKNOWN,     /* below feature level 5, requests have none */
+    RIGHTS_PROOF_UNKNOWN,     /* below feature level 5: it will do where no password is needed */
     RIGHTS_PROOF_NONE,        /* `default` has needed no password */
     RIGHTS_PROOF_CERTIFICATE, /* it names the user */
     RIGHTS_PROOF_GUEST,       /* it names no user, and there were none */

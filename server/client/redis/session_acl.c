@@ -52,6 +52,8 @@ static enum users_need need_of(const struct client *client, const struct command
 {
     if (client->clients->level >= ENTRY_LEVEL_DATABASES && is_about_users(command, input))
         return USERS_NEEDED;
+    if (command->answer == session_exec && client_is_unproven_guest(client))
+        return USERS_NEEDED;
     if (!client_may_have_lost_rights(client))
         return USERS_NOT_NEEDED;
     if (command->answer == session_exec) /* some commands run before the store sees it */
