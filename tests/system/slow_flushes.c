@@ -5,6 +5,7 @@
 #include <errno.h>
 #include <libaio.h>
 #include <pthread.h>
+#include <stdbool.h>
 #include <stdlib.h>
 #include <sys/syscall.h>
 #include <unistd.h>
@@ -14,11 +15,18 @@ struct flush {
     struct iocb wanted;
 };
 
+static bool is_slow(void)
+{
+    const char *begin = getenv("SLOW_FLUSHES_FROM");
+
+    return begin == NULL || access(begin, F_OK) == 0;
+}
+
 static void wait_first(void)
 {
-    const char *file = getenv("SLOW_FLUSHES_WHILE"), *begin = getenv("SLOW_FLUSHES_FROM");
+    const char *file = getenv("SLOW_FLUSHES_WHILE");
 
-    if (begin != NULL && access(begin, F_OK) < 0)
+    if (!is_slow())
         return;
     (void)usleep(1000 * (unsigned)atoi(getenv("SLOW_FLUSHES_MS")));
     while (file != NULL && access(file, F_OK) == 0)
@@ -54,6 +62,10 @@ static void *submit_late(void *argument)
 /* In the place of libaio's. The node may close its descriptor meanwhile. */
 int io_submit(io_context_t context, long count, struct iocb **list)
 {
+    if (!is_slow()) {
+        const long started = syscall(SYS_io_submit, context, count, list);
+        return started < 0 ? -errno : (int)started;
+    }
     for (long i = 0; i < count; i++) {
         struct flush *flush = malloc(sizeof *flush);
         pthread_t thread;
