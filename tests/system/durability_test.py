@@ -1,39 +1,7 @@
 #!/usr/bin/env python3
-"""No acknowledged write is lost by `kill -9`: of the only node, of all nodes at once."""
+"""No acknowledged write is lost by `kill -9` of the only node. load_test.py kills all nodes of a cluster."""
 
-import os
-
-from cluster import Cluster, Workers, check, eventually, run, set_request
-from history import History
-
-ROUNDS = int(os.environ.get("RAFTKV_DURABILITY_ROUNDS", "6"))
-
-
-def kill_all_under_load(build, count, rounds):
-    history = History()
-    with Cluster(build, count) as cluster:
-        cluster.start()
-        names = ["anna", "ben", "cleo"]
-        workers = Workers(*(history.writer(cluster, name) for name in names),
-                          history.reader(cluster, names))
-        for _ in range(rounds):
-            before = history.acknowledged()
-            eventually("there is load",
-                       lambda: workers.errors or history.acknowledged() > before + 150)
-            workers.check()
-            cluster.kill()
-            cluster.start()
-        workers.finish()
-        print(f"  {history.verify(cluster.client())}")
-        cluster.agree()
-
-
-def one_node_killed_again_and_again(build):
-    kill_all_under_load(build, 1, ROUNDS)
-
-
-def three_nodes_killed_at_once(build):
-    kill_all_under_load(build, 3, ROUNDS // 2)
+from cluster import Cluster, check, run, set_request
 
 
 def a_pipeline_cut_by_a_kill(build):
@@ -86,5 +54,4 @@ def an_old_version_is_never_given_again(build):
             cluster.kill()
 
 
-run(one_node_killed_again_and_again, three_nodes_killed_at_once, a_pipeline_cut_by_a_kill,
-    an_old_version_is_never_given_again, seconds=60)
+run(a_pipeline_cut_by_a_kill, an_old_version_is_never_given_again, seconds=60)

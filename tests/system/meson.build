@@ -1,17 +1,17 @@
 # Real processes on a real kernel. Most of them wait most of the time, and run side by side: before the other
 # tests, which leave no processor idle. Those that measure times run alone and last; but with a sanitizer,
 # whose deadlines are long.
-system_tests = ['admin', 'admin_access', 'backup', 'certificates', 'churn', 'client_tls', 'clients', 'config', 'crash', 'databases', 'directory', 'durability',
-  'expiry', 'failover', 'full_disk', 'hostile', 'identity', 'idle', 'jobs', 'keys', 'large', 'leaderless', 'lease', 'limits', 'manual',
+system_tests = ['admin', 'admin_access', 'backup', 'certificates', 'churn', 'client_tls', 'clients', 'config', 'databases', 'directory', 'durability',
+  'expiry', 'failover', 'full_disk', 'hostile', 'identity', 'idle', 'jobs', 'keys', 'large', 'leaderless', 'lease', 'limits', 'load', 'manual',
   'members', 'messages', 'moved', 'names', 'network', 'operator', 'outcome', 'password', 'pipeline', 'process',
   'recover', 'redirect', 'redis', 'redis_clients', 'refused', 'released', 'repair', 'restored', 'scripts',
   'secrets', 'secure',
   'session', 'signals', 'snapshot',
-  'spawner', 'status', 'strangers', 'sync', 'thin_link', 'tls', 'tls_policy', 'trouble', 'twin', 'users', 'visibility',
+  'spawner', 'status', 'strangers', 'sync', 'thin_link', 'tls', 'tls_policy', 'trouble', 'users',
   'waits', 'watch']
 run_alone = ['clients', 'failover', 'idle', 'large', 'lease', 'limits', 'outcome', 'pipeline', 'sync']
-run_first = ['admin', 'full_disk', 'hostile', 'identity', 'network', 'released', 'twin'] # the longest
-# For leaderless_test.py: with it, a node's disk is slow.
+run_first = ['admin', 'full_disk', 'hostile', 'identity', 'load', 'network', 'released'] # the longest
+# For leaderless_test.py and load_test.py: with it, a node's disk is slow.
 slow_flushes = shared_module('slow_flushes', 'slow_flushes.c', dependencies: [aio_dep, dependency('threads')],
   override_options: ['b_sanitize=none', 'b_coverage=false'])
 # For status_test.py: with it, a machine's clock is wrong.

@@ -124,7 +124,7 @@ class RecordingClient:
             self.connection.close()
             self.connection = None
 
-    def _note(self, is_return, words):
+    def note(self, is_return, words):
         while (now := time.monotonic_ns()) <= self.time:
             pass
         self.time = now
@@ -155,7 +155,7 @@ class RecordingClient:
         except OSError:
             self._elsewhere()
             return None
-        self._note(False, f"invoke {operation.words}")
+        self.note(False, f"invoke {operation.words}")
         try:
             outcome = outcome_of(self.connection.ask(operation.request))
         except OSError as error:
@@ -163,11 +163,11 @@ class RecordingClient:
         if outcome.kind == UNKNOWN and operation.is_read:
             outcome.kind = REFUSED  # whatever became of it, it changed nothing
         if outcome.kind == APPLIED:
-            self._note(True, told(outcome.reply))
+            self.note(True, told(outcome.reply))
             return outcome
         check(outcome.reply is None or outcome.reply.code not in _NEVER,
               f"{operation.words} is a good request: {outcome}")
-        self._note(True, "fail" if outcome.kind == REFUSED else "unknown")
+        self.note(True, "fail" if outcome.kind == REFUSED else "unknown")
         if outcome.kind == UNKNOWN:
             self.process = next(self.recorder.processes)
         if outcome.reply is not None and outcome.reply.code == "ERR_REDIRECT":
@@ -203,6 +203,10 @@ class Recorder:
         """From now on all clients use other keys."""
         self.epoch += 1
 
+    def key(self, chance):
+        """One of those that are in use now."""
+        return f"k{self.epoch}.{chance.randrange(self.key_count)}"
+
     def functions(self, cluster, roaming=2):
         """For Workers: clients that follow the leader; and for each node two that ask it alone, of
         which one only reads: it never has to wait for a write that cannot commit, and so it would
@@ -222,7 +226,7 @@ class Recorder:
             for turn in itertools.count():
                 if stop.is_set():
                     break
-                key = f"k{self.epoch}.{chance.randrange(self.key_count)}"
+                key = self.key(chance)
                 if only_reads:
                     operation = chance.choice([get, getm])(key)
                 else:

@@ -1,18 +1,12 @@
 #!/usr/bin/env python3
-"""Clients that wait for elements: answered as by Redis, at any node; and each element reaches one of them, though leaders
-die."""
+"""Clients that wait for elements: answered as by Redis, at any node. load_test.py has them under faults."""
 
-import os
 import shutil
 import time
 
-from cluster import CALM, Cluster, Workers, check, eventually, free_ports, make_whole, patience, run
-from membership import hand_over
+from cluster import CALM, Cluster, check, eventually, free_ports, run
 from redis_test import Redis
 from resp import Resp, ask_anew, encode, parse
-
-CHANGES = int(os.environ.get("RAFTKV_FAILOVER_CHANGES", "3" if "RAFTKV_TEST_SHORT" in os.environ else "9"))
-FAULT_SECONDS = 0.7
 
 # `a BLPOP k 0 …`: the client waits, and its answer comes behind a later command: `a`. All others are answered at once.
 TALK = """
@@ -534,81 +528,7 @@ def a_wait_outlasts_a_time_without_a_leader(build):
             check(answer == b"*2\r\n$1\r\nk\r\n$1\r\na\r\n", f"the worker has gone on waiting: {answer}")
 
 
-class Producer:
-    """Brings elements, each once, in all ways."""
-
-    def __init__(self, port, name):
-        self.port, self.name, self.brought = port, name, 0
-
-    def __call__(self, stop):
-        with Resp(self.port, patience(20)) as client:
-            while not stop.is_set():
-                job = f"{self.name}-{self.brought}"
-                way = self.brought % 4
-                if way == 2:
-                    client.ask("MULTI")
-                    client.ask("RPUSH", "jobs", job)
-                answer = [lambda: client.value("LPUSH", "jobs", job), lambda: client.value("RPUSH", "more", job),
-                          lambda: client.value("EXEC"),
-                          lambda: client.value("EVAL", "return redis.call('RPUSH', 'more', ARGV[1])", 0, job)][way]()
-                check(answer, f"{job} is taken: {answer}")
-                self.brought += 1
-
-
-class Consumer:
-    def __init__(self, port, number):
-        self.port, self.got = port, []
-        self.command = [("BRPOP", "jobs", "more", 1), ("BLPOP", "more", "jobs", 0.05), ("BLMPOP", 1, 2, "jobs", "more", "LEFT")][number % 3]
-
-    def __call__(self, stop):
-        with Resp(self.port, patience(20)) as client:
-            while not stop.is_set():
-                answer = client.value(*self.command)  # an error ends the test
-                if answer is not None:
-                    self.got += [answer[1]] if self.command[0] != "BLMPOP" else answer[1]
-
-
-def end_leadership(cluster, mortal, how):
-    """Only `mortal` is killed, which has no clients."""
-    if how == "kill":
-        hand_over(cluster, mortal)
-        mortal.kill()
-    elif how == "pause":
-        leader = cluster.leader()
-        leader.pause()
-        time.sleep(FAULT_SECONDS)  # that is the fault
-        leader.resume()
-    else:
-        hand_over(cluster, cluster.followers()[0])
-
-
-def each_element_reaches_one_client(build):
-    """Who waits at a node that lives notices nothing of leaders that die, hang and hand over."""
-    with Cluster(build, 3) as cluster:
-        cluster.start()
-        can_wait(cluster)
-        mortal, *nodes = cluster.nodes
-        producers = [Producer(node.client_port, f"job-{node.id}") for node in nodes]
-        consumers = [Consumer(nodes[i % 2].client_port, i) for i in range(6)]
-        producing, consuming = Workers(*producers), Workers(*consumers)
-        for number in range(CHANGES):
-            make_whole(cluster)
-            before = [len(consumer.got) for consumer in consumers]
-            end_leadership(cluster, mortal, ("kill", "pause", "hand over")[number % 3])
-            eventually("all go on", lambda then=before: all(len(now.got) > old + 5 for now, old in zip(consumers, then)),
-                       patience(20))
-            producing.check()
-            consuming.check()
-        producing.finish()
-        brought = sum(producer.brought for producer in producers)
-        eventually("all elements are taken", lambda: sum(len(consumer.got) for consumer in consumers) >= brought, patience(20))
-        consuming.finish()
-        got = [job for consumer in consumers for job in consumer.got]
-        print(f"  {len(got)} elements")
-        check(len(set(got)) == len(got) == brought, f"each reaches one client: {len(got)}, {len(set(got))} and {brought}")
-
-
 if __name__ == "__main__":
     compared = [answers_are_those_of_redis] if shutil.which("redis-server") else []
     run(*compared, clients_that_leave_harm_nobody, waits_are_served_in_turn, a_full_store_stops_no_pop,
-        a_wait_outlasts_a_time_without_a_leader, each_element_reaches_one_client, seconds=120)
+        a_wait_outlasts_a_time_without_a_leader, seconds=120)

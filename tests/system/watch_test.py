@@ -1,16 +1,13 @@
 #!/usr/bin/env python3
-"""The changes of keys, as `raftkv watch` prints them and clients read them: each once, in one order at all nodes, whichever
-of them die; or an error says that some are gone."""
+"""The changes of keys, as `raftkv watch` prints them and clients read them: an error says that some are gone,
+and a node that hangs is left. load_test.py follows them through faults."""
 
-import os
 import subprocess
 import threading
 import time
 
-from cluster import HOST, Cluster, Workers, check, eventually, make_whole, patience, run
+from cluster import HOST, Cluster, check, eventually, patience, run
 from resp import Refused, Resp
-
-KILLS = int(os.environ.get("RAFTKV_FAILOVER_CHANGES", "2" if "RAFTKV_TEST_SHORT" in os.environ else "5"))
 
 
 class Watch:
@@ -49,51 +46,6 @@ def all_changes(node, after="0"):
                 lines.append([after, fields[b"event"].decode(), fields.get(b"version", b"0").decode(),
                               *([fields[b"key"].decode()] if b"key" in fields else [])])
     return lines
-
-
-class Writer:
-    """Writes as long as there is a node that answers, by any."""
-
-    def __init__(self, cluster, number):
-        self.cluster, self.number, self.written = cluster, number, 0
-
-    def __call__(self, stop):
-        client = self.cluster.client()
-        while not stop.is_set():
-            key = f"key-{self.number}-{self.written % 50}"
-            client.set(key, b"v", 1 if self.written % 10 == 0 else 0)
-            if self.written % 7 == 0:
-                client.delete(key)
-            self.written += 1
-        client.close()
-
-
-def each_change_is_printed_once(build):
-    with Cluster(build, 3) as cluster:
-        cluster.start()
-        with Watch(build, cluster.nodes) as watch, Watch(build, cluster.nodes[1:], "key-1-*") as one:
-            writers = [Writer(cluster, number) for number in range(3)]
-            with Resp(cluster.nodes[0].client_port) as client:
-                eventually("both watch", lambda: client.ask("SET", "key-1-first", "v") and watch.lines and one.lines)
-            writing = Workers(*writers)
-            for _ in range(KILLS):
-                cluster.leader().kill()
-                before = len(watch.lines), len(one.lines)
-                eventually("both go on", lambda old=before: len(watch.lines) > old[0] + 20 and len(one.lines) > old[1] + 5,
-                           patience(20))
-                make_whole(cluster)
-                writing.check()
-            writing.finish()
-            eventually("the last key has expired", lambda: cluster.leader().status()["keys_expiring"] == "0")
-            cluster.agree()
-            everywhere = [all_changes(node) for node in cluster.nodes]
-            check(everywhere[0] == everywhere[1] == everywhere[2], "all nodes have the same changes with the same ids")
-            eventually("the last one is printed", lambda: watch.lines[-1] == everywhere[0][-1])
-            print(f"  {len(watch.lines)} changes")
-            check(watch.lines == everywhere[0][-len(watch.lines):], "each is printed once, and none is left out")
-            some = [line for line in everywhere[0] if line[-1].startswith("key-1-")]
-            eventually("the last of one writer is printed", lambda: one.lines[-1] == some[-1])
-            check(one.lines == some[-len(one.lines):], "of those that match the pattern too")
 
 
 def who_comes_too_late_is_told(build):
@@ -150,4 +102,4 @@ def a_node_that_hangs_is_left_in_time(build):
 
 
 if __name__ == "__main__":
-    run(each_change_is_printed_once, who_comes_too_late_is_told, a_node_that_hangs_is_left_in_time, seconds=100)
+    run(who_comes_too_late_is_told, a_node_that_hangs_is_left_in_time, seconds=100)

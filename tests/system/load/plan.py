@@ -1,0 +1,60 @@
+"""What a seed makes of a run: its nodes, settings, workloads and faults."""
+
+import random
+
+from load import faults, workloads
+
+FAULTS_DRAWN = 8
+
+
+class Plan:
+    """`means`: the needs of faults that this machine meets."""
+
+    def __init__(self, seed, means, draw, released=None):
+        """`draw` is one of the functions below. `released`: the build with which all nodes begin."""
+        chance = random.Random(seed)
+        self.seed, self.released = seed, released
+        self.node_count, self.workloads, self.faults = draw(
+            chance, lambda count: [fault for fault in faults.ALL if fault.nodes_min <= count and fault.needs in (None, *means)])
+        if not released:
+            self.faults = [fault for fault in self.faults if fault is not faults.upgrade]
+        self.struck = []  # the names of those that have begun
+        needs = {fault.needs for fault in self.faults}
+        self.has_own_disks, self.delays_flushes = "disks" in needs, "flushes" in needs
+        self.settings = {
+            **faults.TIMING,
+            "Reads": chance.choice(["majority", "majority", "lease"]),
+            "Forward": chance.random() < 0.5,
+            # Small, so that little data fills a disk or the store, and makes a follower need a snapshot.
+            "Limits": {"ValueBytes": 65536, "BatchBytes": 65536, "SegmentBytes": 1179648, "PeerWindowBytes": 65536,
+                       "StoreBytes": faults.STORE_BYTES, "SnapshotLogBytes": chance.choice([1 << 19, 1 << 20]),
+                       "LogTailBytes": chance.choice([0, 65536])},
+        }
+
+    def __str__(self):
+        return f"a cluster of {self.node_count}; {' '.join(workload.name() for workload in self.workloads)}"
+
+
+# Each returns the number of nodes, the workloads and the faults. `possible` gives the faults for so many nodes.
+
+
+def everything(chance, possible):
+    return 3, workloads.ALL, chance.sample(possible(3), len(possible(3)))
+
+
+def upgrade(chance, possible):
+    """Faults meet an old majority, a new one, and a cluster that is all new."""
+    first, second, third = chance.sample(possible(5), 3)
+    one = faults.upgrade
+    return 5, workloads.ALL, [one, one, first, one, one, second, one, third, faults.storm]
+
+
+def something(chance, possible):
+    count = chance.choice([1, 3, 3, 3, 3, 5, 5])
+    return count, some_of(chance, workloads.ALL), chance.choices(some_of(chance, possible(count)), k=FAULTS_DRAWN)
+
+
+def some_of(chance, choices):
+    """At least two. Few are as likely as many: with few, each is met more often."""
+    chosen = chance.sample(choices, chance.randint(2, len(choices)))
+    return [choice for choice in choices if choice in chosen]
