@@ -532,6 +532,8 @@ static bool strike_disk(struct world *world, enum fault fault, int slot)
     struct random *random = &world->chance[fault];
     uint64_t lasts_ns = random_between(random, 50, 5000) * MS_NS;
 
+    if (random_chance(random, 200)) /* longer than any request waits */
+        lasts_ns *= 4;
     switch (fault) {
     case FAULT_DISK_SLOW:
         machine->flush_slowness = random_between(random, 10, 100);

@@ -1,13 +1,12 @@
 #include "tests/sim/clients/listener.h"
 
-#include <errno.h>
 #include <inttypes.h>
 #include <stdarg.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
-#include "tests/sim/clients/resp_words.h"
+#include "tests/sim/clients/talker.h"
 #include "tests/sim/clients/users.h"
 
 #define PURPOSE 0x6c697374u /* of the random streams; and one for each client */
@@ -15,7 +14,6 @@
 #define USER_PER_MILLE 600      /* of the connections: as a user whose rights change */
 #define ELSEWHERE_PER_MILLE 100 /* of the messages: the next one at another node */
 #define BACKOFF_NS_MAX UINT64_C(50000000)
-#define IN_SIZE 65536u
 #define OUT_SIZE 512u
 
 enum event { EVENT_WAKE, EVENT_TIMEOUT };
@@ -24,12 +22,7 @@ struct listener {
     struct listeners *all;
     int number;
     struct random random;
-    struct net_end *end; /* NULL: there is no connection */
-    int node;
-    char out[OUT_SIZE];
-    size_t out_size, handed;
-    uint8_t in[IN_SIZE];
-    size_t in_size;
+    struct talker talker;
 
     bool is_subscribed, is_done;
     bool is_user;              /* not the default one */
@@ -63,7 +56,7 @@ fail(const struct listener *listener, const char *rule, const char *format, ...)
     vsnprintf(what, sizeof what, format, arguments);
     va_end(arguments);
     trace_fail(listener->all->options.trace, rule, "listener %d at n%d: %s", listener->number,
-               listener->node, what);
+               listener->talker.node, what);
 }
 
 /* -- Steps --------------------------------------------------------------------------------------- */
@@ -90,8 +83,8 @@ static void end_asked(struct listener *listener, enum exec_end end)
 {
     struct listeners *all = listener->all;
 
-    trace_line(all->options.trace, -1, "listener %d of n%d: %s", listener->number, listener->node,
-               exec_end_name(end));
+    trace_line(all->options.trace, -1, "listener %d of n%d: %s", listener->number,
+               listener->talker.node, exec_end_name(end));
     if (listener->publishing != 0) {
         uint64_t place = oracle_message_answered(all->options.oracle, listener->publishing, end);
         if (end == EXEC_DONE && place > all->acknowledged)
@@ -107,19 +100,23 @@ static void end_asked(struct listener *listener, enum exec_end end)
     wake_later(listener, end != EXEC_DONE);
 }
 
-static void hang_up(struct listener *listener)
+static void on_closed(void *owner, bool was_sent)
 {
-    bool is_whole = listener->handed == listener->out_size;
+    struct listener *listener = owner;
 
-    if (listener->end != NULL)
-        net_close(listener->end);
-    listener->end = NULL;
     listener->is_subscribed = false;
-    listener->in_size = listener->out_size = listener->handed = 0;
     if (listener->answers_left > 0)
-        end_asked(listener, is_whole ? EXEC_UNKNOWN : EXEC_REFUSED);
+        end_asked(listener, was_sent ? EXEC_UNKNOWN : EXEC_REFUSED);
     else
         wake_later(listener, true);
+}
+
+static void hang_up(struct listener *listener)
+{
+    const bool was_sent = listener->talker.handed == listener->talker.out_size;
+
+    talker_hang_up(&listener->talker);
+    on_closed(listener, was_sent);
 }
 
 /* -- What is told -------------------------------------------------------------------------------- */
@@ -146,19 +143,19 @@ static void hear(struct listener *listener, uint64_t number)
     }
     trace_line(listener->all->options.trace, -1,
                "listener %d at n%d: hears %" PRIu64 " at %" PRIu64, listener->number,
-               listener->node, number, place);
+               listener->talker.node, number, place);
 }
 
 /* A message, or the confirmation of SUBSCRIBE. Both end with a number. */
-static void take_push(struct listener *listener, size_t size)
+static void take_push(struct listener *listener, const char *bytes, size_t size)
 {
-    const uint8_t *last = listener->in + size - 3;
-    bool is_message = memmem(listener->in, 24, "message\r\n", 9) != NULL;
+    const char *last = bytes + size - 3;
+    bool is_message = memmem(bytes, 24, "message\r\n", 9) != NULL;
 
     while (last[-1] != '\n' && last[-1] != ':')
         last--;
     if (is_message) {
-        hear(listener, strtoull((const char *)last, NULL, 10));
+        hear(listener, strtoull(last, NULL, 10));
         return;
     }
     listener->is_subscribed = true;
@@ -166,14 +163,14 @@ static void take_push(struct listener *listener, size_t size)
     end_asked(listener, EXEC_DONE);
 }
 
-static void take_answer(struct listener *listener, size_t size)
+static void take_answer(struct listener *listener, const char *bytes, size_t size)
 {
-    bool is_error = memchr(listener->in, '-', size) != NULL && *listener->in != '%';
-    bool is_unknown = is_error && memmem(listener->in, size, "-UNKNOWN", 8) != NULL;
+    bool is_error = memchr(bytes, '-', size) != NULL && *bytes != '%';
+    bool is_unknown = is_error && memmem(bytes, size, "-UNKNOWN", 8) != NULL;
 
     if (is_error)
         trace_line(listener->all->options.trace, -1, "listener %d of n%d: %.*s", listener->number,
-                   listener->node, (int)size - 2, (const char *)listener->in);
+                   listener->talker.node, (int)size - 2, bytes);
     if (listener->publishing == 0 ? !is_error : listener->answers_left > 1) {
         listener->answers_left--; /* HELLO, AUTH, MULTI, QUEUED */
         return;
@@ -186,56 +183,12 @@ static void take_answer(struct listener *listener, size_t size)
         hang_up(listener);
 }
 
-static void take_all(struct listener *listener)
+static void on_value(void *owner, const char *bytes, size_t size)
 {
-    size_t size;
-
-    while (listener->in_size > 0 && (size = resp_whole(listener->in, listener->in_size)) > 0) {
-        if (*listener->in == '>')
-            take_push(listener, size);
-        else
-            take_answer(listener, size);
-        if (listener->end == NULL)
-            return;
-        listener->in_size -= size;
-        memmove(listener->in, listener->in + size, listener->in_size);
-    }
-}
-
-/* -- The connection ------------------------------------------------------------------------------ */
-
-static void send_out(struct listener *listener)
-{
-    while (listener->handed < listener->out_size && net_state(listener->end) == NET_OPEN) {
-        struct iovec part = { listener->out + listener->handed,
-                              listener->out_size - listener->handed };
-        ptrdiff_t count = net_sendv(listener->end, &part, 1);
-        if (count <= 0)
-            return;
-        listener->handed += (size_t)count;
-    }
-}
-
-static void on_change(void *owner, struct net_end *end)
-{
-    struct listener *listener = owner;
-
-    if (net_state(end) == NET_CONNECTING)
-        return;
-    if (net_state(end) == NET_OPEN)
-        send_out(listener);
-    while (listener->end != NULL) {
-        ptrdiff_t count =
-            net_recv(listener->end, listener->in + listener->in_size, IN_SIZE - listener->in_size);
-        if (count == -EAGAIN)
-            return;
-        if (count <= 0) {
-            hang_up(listener);
-            return;
-        }
-        listener->in_size += (size_t)count;
-        take_all(listener);
-    }
+    if (*bytes == '>')
+        take_push(owner, bytes, size);
+    else
+        take_answer(owner, bytes, size);
 }
 
 /* -- Asking -------------------------------------------------------------------------------------- */
@@ -243,15 +196,13 @@ static void on_change(void *owner, struct net_end *end)
 static void ask(struct listener *listener, int answers, const char *text)
 {
     listener->answers_left = answers;
-    listener->out_size = (size_t)snprintf(listener->out, OUT_SIZE, "%s", text);
-    listener->handed = 0;
     listener->sent_ns = timeline_now_ns(listener->all->options.timeline);
     listener->sent++;
     trace_line(listener->all->options.trace, -1, "listener %d to n%d: %s %" PRIu64,
-               listener->number, listener->node,
+               listener->number, listener->talker.node,
                listener->publishing != 0 ? "publish" : "subscribe", listener->publishing);
     schedule(listener, EVENT_TIMEOUT, listener->all->options.workload->timeout_ns);
-    send_out(listener);
+    talker_say(&listener->talker, text);
 }
 
 static void subscribe(struct listener *listener)
@@ -263,9 +214,8 @@ static void subscribe(struct listener *listener)
     bool by_pattern = random_chance(&listener->random, 300);
     uint64_t other = random_below(&listener->random, (uint64_t)options->node_count);
 
-    listener->node = sessions_find_node(options->sessions, (uint64_t)listener->node + other);
-    listener->end = net_connect(options->net, LINKS_CLIENTS, listener->node,
-                                options->servers[listener->node].client_port, on_change, listener);
+    talker_connect(&listener->talker,
+                   sessions_find_node(options->sessions, (uint64_t)listener->talker.node + other));
     listener->heard = 0;
     listener->floor = listener->all->acknowledged;
     listener->is_user =
@@ -274,7 +224,7 @@ static void subscribe(struct listener *listener)
         listener->right.needs =
             USER_HEARS | users_log_in(user, oracle_user_password(options->oracle, user), login);
     listener->right.user = user;
-    oracle_right_asked(options->oracle, listener->node, &listener->right);
+    oracle_right_asked(options->oracle, listener->talker.node, &listener->right);
     snprintf(text, sizeof text, "%s%s%s\r\n", hello, login,
              by_pattern ? "PSUBSCRIBE n*" : "SUBSCRIBE news");
     ask(listener, 2 + listener->is_user, text);
@@ -298,7 +248,7 @@ static void publish(struct listener *listener)
     char number[24], text[OUT_SIZE];
 
     listener->asks = listener->right;
-    oracle_right_asked(listener->all->options.oracle, listener->node, &listener->asks);
+    oracle_right_asked(listener->all->options.oracle, listener->talker.node, &listener->asks);
     listener->publishing = ++listener->all->published;
     int digits = snprintf(number, sizeof number, "%" PRIu64, listener->publishing);
     snprintf(text, sizeof text, ways[way % 3].format, digits, number);
@@ -309,13 +259,11 @@ static void on_wake(struct listener *listener)
 {
     if (listener->answers_left > 0 || (listener->all->is_stopped && listener->is_done))
         return;
-    if (listener->end != NULL && random_chance(&listener->random, ELSEWHERE_PER_MILLE)) {
-        net_close(listener->end);
-        listener->end = NULL;
+    if (listener->talker.end != NULL && random_chance(&listener->random, ELSEWHERE_PER_MILLE)) {
+        talker_hang_up(&listener->talker);
         listener->is_subscribed = false;
-        listener->in_size = 0;
     }
-    if (listener->end == NULL)
+    if (listener->talker.end == NULL)
         subscribe(listener);
     else
         publish(listener);
@@ -330,7 +278,8 @@ static void on_event(void *owner, uint64_t argument)
     if ((argument & 1) == EVENT_WAKE) {
         on_wake(listener);
     } else if (listener->answers_left > 0) {
-        sessions_on_timeout(listener->all->options.sessions, listener->node, listener->sent_ns);
+        sessions_on_timeout(listener->all->options.sessions, listener->talker.node,
+                            listener->sent_ns);
         hang_up(listener);
     }
 }
@@ -354,6 +303,10 @@ struct listeners *listeners_new(const struct resp_sessions_options *options)
         struct listener *listener = &listeners->members[i];
         listener->all = listeners;
         listener->number = i;
+        listener->talker.options = &listeners->options;
+        listener->talker.owner = listener;
+        listener->talker.on_value = on_value;
+        listener->talker.on_closed = on_closed;
         listener->random = random_stream(options->seed, PURPOSE + 1 + (uint64_t)i);
     }
     return listeners;
@@ -364,8 +317,7 @@ void listeners_free(struct listeners *listeners)
     if (listeners == NULL)
         return;
     for (int i = 0; i < listeners->count; i++)
-        if (listeners->members[i].end != NULL)
-            net_close(listeners->members[i].end);
+        talker_hang_up(&listeners->members[i].talker);
     free(listeners->members);
     free(listeners);
 }
@@ -397,7 +349,7 @@ bool listeners_know_all(const struct listeners *listeners, uint32_t nodes)
     for (int i = 0; i < listeners->count; i++) {
         const struct listener *listener = &listeners->members[i];
         uint64_t known = listener->heard != 0 ? listener->heard : listener->begun;
-        if (listener->is_subscribed && (nodes >> listener->node & 1) != 0 && known < count)
+        if (listener->is_subscribed && (nodes >> listener->talker.node & 1) != 0 && known < count)
             return false;
     }
     return true;
