@@ -14,7 +14,7 @@
 #define OTHERS_MAX 4
 #define LARGE_STORE_BYTES (128 * 1024)
 /* Of a full store, besides the tables of its databases. */
-#define FULL_STORE_BYTES (256 * 1024)
+#define FULL_STORE_BYTES (1024 * 1024)
 /* Of a heartbeat's time: how far away a node is at most, and by how much that varies. */
 #define WAY_PARTS 3
 

@@ -14,7 +14,7 @@
 #define PAUSES 4         /* of other clients, between two bursts */
 #define ANSWERS_MAX 4    /* to one row */
 #define NUMBERS_MAX 1024 /* of one connection; then the client opens another */
-#define ELEMENT_SIZE 200
+#define ELEMENT_SIZE 400
 #define ELSEWHERE_PER_MILLE 50 /* of the bursts: on a new connection */
 #define USER_PER_MILLE 300     /* of the connections */
 /* A node takes requests of one kind together; another kind waits for their answers. */
@@ -65,9 +65,13 @@ static const struct row {
     { FEATURE_TRANSACTIONS, true, "bqqx", "MULTI\r\nECHO $\r\nSET " KEY " $ GET\r\nEXEC" },
     { FEATURE_TRANSACTIONS | FEATURE_SCRIPTS, false, "bqqx",
       "MULTI\r\nECHO $\r\nEVAL \"return " READ "\" 1 " KEY "\r\nEXEC" },
-    { FEATURE_FULL_STORE, false, "oo", "RPUSH " LIST " @ @ @ @\r\nLTRIM " LIST " -400 -1" },
+    { FEATURE_FULL_STORE, false, "oo", "RPUSH " LIST " @ @ @ @\r\nLTRIM " LIST " -200 -1" },
     { FEATURE_FULL_STORE, false, "o", "COPY " LIST " " LIST "% REPLACE" },
-    { FEATURE_FULL_STORE, false, "oo", "DEL " LIST "%\r\nCOPY " LIST " " LIST "%" },
+    { FEATURE_FULL_STORE, false, "o",
+      "EVAL \"for i=1,16 do redis.call('copy',KEYS[1],KEYS[2]..i) end return 1\" 2 " LIST " " LIST
+      "%:" },
+    { FEATURE_FULL_STORE, false, "o",
+      "EVAL \"for i=1,16 do redis.call('del',KEYS[1]..i) end return 1\" 1 " LIST "%:" },
     { FEATURE_FULL_STORE, false, "ooa",
       "XGROUP CREATE " STREAM " g% 0 MKSTREAM\r\nEVAL \"for i=1,8 do redis.call('xadd',KEYS[1],'*',"
       "'f',i) end return 1\" 1 " STREAM "\r\nXREADGROUP GROUP g% c COUNT 40 STREAMS " STREAM " >" },

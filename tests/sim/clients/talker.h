@@ -6,7 +6,7 @@
 #include "tests/sim/clients/wire.h"
 
 #define TALKER_IN_SIZE 65536u
-#define TALKER_OUT_SIZE 8192u
+#define TALKER_OUT_SIZE 16384u
 
 struct talker {
     const struct resp_sessions_options *options;
