@@ -422,6 +422,7 @@ static void make_oracle(struct world *world)
                                       .first_count = plan->first_count,
                                       .trace = world->trace,
                                       .timeline = world->timeline,
+                                      .store_bytes = plan->config.limits.store_bytes,
                                       .values_by_op = true };
 
     for (int slot = 0; slot < plan->node_count; slot++)
