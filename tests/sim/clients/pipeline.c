@@ -61,6 +61,7 @@ static const struct row {
       "EVAL \"local value=" READ " if redis.call('exists'," LOCK ")==0 then "
       "redis.call('set'," LOCK ",$,'px',%) end return {'$',value}\" 1 " KEY },
     { FEATURE_TRANSACTIONS, false, "w", "WATCH " KEY },
+    { FEATURE_TRANSACTIONS, false, "w", "WATCH " KEY " @@@" }, /* longer than KeyBytes */
     { FEATURE_TRANSACTIONS, false, "bqy", "MULTI\r\nECHO $\r\nEXEC" },
     { FEATURE_TRANSACTIONS, true, "bqqx", "MULTI\r\nECHO $\r\nSET " KEY " $ GET\r\nEXEC" },
     { FEATURE_TRANSACTIONS | FEATURE_SCRIPTS, false, "bqqx",
