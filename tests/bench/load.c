@@ -522,7 +522,8 @@ static void take_error(struct load *load, struct connection *connection, uint64_
     const struct slot *slot = &connection->slots[connection->answered];
 
     for (int i = 0; i <= LOAD_INTERNAL; i++) {
-        if (!begins_with(connection->line, errors[i]))
+        if (!begins_with(connection->line, errors[i]) &&
+            !(i == LOAD_BUSY && begins_with(connection->line, "-NOTDONE")))
             continue;
         give_up_request(load, slot, (enum load_failure)i);
         if (i == LOAD_REDIRECT) {
