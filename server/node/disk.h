@@ -58,8 +58,8 @@ struct node_commits {
     uint64_t told_index;  /* the last commit that they were told at once */
     bool has_message;     /* a message was applied since then */
     bool is_room_awaited; /* a write waits to learn whether a majority has room */
-    /* The client whose write is held for a limit and goes next, unless it is not offered by then. */
-    uint64_t next_writer, next_writer_ns;
+    /* The number of the request that is held at a limit and goes next, if it is offered by then. */
+    uint64_t next_write, next_write_ns;
 };
 
 /* Saves Raft's new term or vote. */

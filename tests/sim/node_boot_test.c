@@ -1100,45 +1100,60 @@ START_TEST(a_node_that_is_cut_off_sends_redis_clients_elsewhere)
 }
 END_TEST
 
-/* At the leader, or a follower. */
-START_TEST(writes_of_redis_clients_wait_for_room_in_the_log)
+/* One value nearly fills the room for writes that are not committed, as a transaction may; and commits take long. */
+static struct world *start_with_little_room(uint32_t value_bytes)
 {
-    enum { SIZE = 20000, COUNT = 30 };
-    char answers[COUNT * 200];
     struct world *world = world_new(3, 48);
-    world->config.limits.value_bytes = SIZE;
-    world->config.limits.uncommitted_bytes = 2 * SIZE;
+    world->config.limits.value_bytes = value_bytes;
+    world->config.limits.uncommitted_bytes = value_bytes + 500;
+    for (int i = 0; i < 3 * 3; i++) {
+        struct link *link = &world->links.of[i / 3][i % 3];
+        link->delay_min_ns = link->delay_max_ns = 25 * MS;
+    }
     net_set_window(world->net, 1 << 20, 1 << 20);
     start_all(world);
-    struct net_end *end = client_connect(world, (wait_for_leader(world) + _i) % 3);
+    (void)wait_for_leader(world);
+    run_for(world, S);
+    return world;
+}
 
-    send_writes(world, end, COUNT, SIZE);
-    client_read(world, end, answers, sizeof answers, COUNT);
-    ck_assert_int_eq(count_lines(answers, "+OK"), COUNT);
+/* One client is at the leader, and the other one too, or at a follower. */
+START_TEST(writes_of_redis_clients_wait_for_room_in_the_log)
+{
+    enum { SIZE = 20000, COUNT = 10 };
+    char answers[COUNT * 200];
+    struct world *world = start_with_little_room(SIZE);
+    const int slot = (wait_for_leader(world) + _i) % 3;
+    struct net_end *ends[] = { client_connect(world, slot),
+                               client_connect(world, wait_for_leader(world)) };
+
+    for (int i = 0; i < 2; i++)
+        send_writes(world, ends[i], COUNT, SIZE);
+    for (int i = 0; i < 2; i++) {
+        client_read(world, ends[i], answers, sizeof answers, COUNT);
+        ck_assert_int_eq(count_lines(answers, "+OK"), COUNT);
+    }
     world_free(world);
 }
 END_TEST
 
+/* Some of them are always under way, so there is never room for it by chance. */
 START_TEST(small_writes_do_not_keep_a_large_one_waiting)
 {
-    enum { LARGE = 20000, SMALL = 1000, COUNT = 600 };
-    char answers[COUNT * 8];
-    struct world *world = world_new(3, 49);
-    world->config.limits.value_bytes = LARGE;
-    world->config.limits.uncommitted_bytes = 2 * LARGE;
-    world->config.limits.batch_bytes = 4 * SMALL;
-    world->config.limits.pipeline = COUNT;
-    net_set_window(world->net, 1 << 20, 1 << 20);
-    start_all(world);
+    enum { LARGE = 20000, SMALL = 1000, SMALL_A_SECOND = 200 };
+    char answer[8] = "";
+    struct world *world = start_with_little_room(LARGE);
     const int leader = wait_for_leader(world);
     struct net_end *small = client_connect(world, leader), *large = client_connect(world, leader);
 
-    send_writes(world, small, COUNT, SMALL);
-    run_for(world, 2 * MS);
-    send_writes(world, large, 1, LARGE);
-    client_read(world, large, answers, sizeof answers, 1);
-    ck_assert_str_eq(answers, "+OK\r\n");
-    ck_assert_uint_lt(net_readable(small), COUNT / 2 * strlen("+OK\r\n"));
+    for (int i = 0; i < SMALL_A_SECOND; i++) {
+        send_writes(world, small, 1, SMALL);
+        if (i == SMALL_A_SECOND / 2)
+            send_writes(world, large, 1, LARGE);
+        run_for(world, S / SMALL_A_SECOND);
+    }
+    (void)net_recv(large, answer, sizeof answer - 1);
+    ck_assert_str_eq(answer, "+OK\r\n");
     world_free(world);
 }
 END_TEST

@@ -10,7 +10,7 @@
 #define SMALL_VALUE_SIZE 256
 /* A read that looks at more counts as if it told all that, so that few of them are in one turn. */
 #define LONG_READ_WORK (1u << 20)
-#define NEXT_WRITER_NS \
+#define NEXT_WRITE_NS \
     50000000u /* a held write is offered again sooner, unless its client has gone */
 #define SCRIPT_ANSWER_BYTES 16384 /* expected size; the real one is known when the script has run */
 
@@ -223,20 +223,21 @@ static bool waits_at_limit(const struct node *node, const struct client *client,
            (!node->commits.are_stalled && (client_speaks_resp(client) || client_is_stream(client)));
 }
 
-/* The first write that is held goes first, or small ones would always take the room that a large one
- * waits for. */
+/* Of the writes that are held, the one goes first whose connection was served longest ago. Otherwise
+ * small ones would always take the room that a large one waits for. */
 static bool is_another_next(const struct node *node, const struct client *client)
 {
     const struct node_commits *commits = &node->commits;
 
-    return node->now_ns < commits->next_writer_ns && commits->next_writer != client_id(client);
+    return node->now_ns < commits->next_write_ns &&
+           commits->next_write < client_request_number(client);
 }
 
 static enum client_verdict hold_at_limit(struct node *node, const struct client *client)
 {
     if (!is_another_next(node, client)) {
-        node->commits.next_writer = client_id(client);
-        node->commits.next_writer_ns = node->now_ns + NEXT_WRITER_NS;
+        node->commits.next_write = client_request_number(client);
+        node->commits.next_write_ns = node->now_ns + NEXT_WRITE_NS;
     }
     return CLIENT_HELD;
 }
@@ -274,7 +275,8 @@ static enum client_verdict take_command(struct node *node, struct client *client
         return CLIENT_NEXT_TURN;
     if (is_large && node->waiting.commands > 0)
         return node_scripts_hold_batch(node) ? CLIENT_HELD : CLIENT_NEXT_TURN;
-    node->commits.next_writer_ns = 0;
+    if (node->commits.next_write == client_request_number(client))
+        node->commits.next_write_ns = 0;
     node_wait_for_batch(node, client, request, command, &cost);
     if (command->type == KV_CALL)
         node_serve_behind(node, &request->call);
