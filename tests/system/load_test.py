@@ -33,6 +33,7 @@ from released import build_released
 
 SECONDS = float(os.environ.get("RAFTKV_LOAD_SECONDS", "0"))
 NODES_MAX = 5
+FAULTS_SHORT = 12  # with RAFTKV_TEST_SHORT, a run ends after its first so many
 FAILURES_MAX = 20  # then a long run gives up
 
 
@@ -78,7 +79,10 @@ def print_counts(counts):
 def one_seed(build, scene):
     counts = collections.Counter()
     with this_machine() as (network, means):
-        try_seed(build, scene, draw(scene, seed_of_run(), means), network, counts)
+        plan = draw(scene, seed_of_run(), means)
+        if "RAFTKV_TEST_SHORT" in os.environ:
+            del plan.faults[FAULTS_SHORT:]
+        try_seed(build, scene, plan, network, counts)
     print_counts(counts)
 
 

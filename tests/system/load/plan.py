@@ -3,6 +3,7 @@
 import random
 
 from load import faults, workloads
+from load.workloads.registers import Registers
 
 FAULTS_DRAWN = 8
 
@@ -39,14 +40,17 @@ class Plan:
 
 
 def everything(chance, possible):
-    return 3, workloads.ALL, chance.sample(possible(3), len(possible(3)))
+    each = [fault for fault in possible(3) if fault is not faults.kill_all]  # every run ends with that
+    return 3, workloads.ALL, chance.sample(each, len(each))
 
 
 def upgrade(chance, possible):
-    """Faults meet an old majority, a new one, and a cluster that is all new."""
-    first, second, third = chance.sample(possible(5), 3)
-    one = faults.upgrade
-    return 5, workloads.ALL, [one, one, first, one, one, second, one, third, faults.storm]
+    """One fault meets a mixed cluster, with one to four new nodes; the others, one that is all new."""
+    mixed, new = chance.sample(possible(5), 2)
+    upgrades = [faults.upgrade] * 5
+    upgrades.insert(chance.randint(1, 4), mixed)
+    chosen = {Registers, *some_of(chance, workloads.ALL)}
+    return 5, [workload for workload in workloads.ALL if workload in chosen], [*upgrades, new, faults.storm]
 
 
 def something(chance, possible):

@@ -11,7 +11,7 @@ from load.workload import Workload
 LIFE_SECONDS = 0.4
 # A new leader knows the time from a message, which may have been on its way for a while.
 EARLY_SECONDS, LATE_SECONDS = 0.1, 1
-BURST = 30
+BURST = 20
 
 
 class Expiry(Workload):

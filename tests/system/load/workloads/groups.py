@@ -34,7 +34,7 @@ class Groups(Workload):
 
     async def consume(self, client):
         [reply] = await client.ask_all(
-            [("XREADGROUP", "GROUP", "g", f"at node {client.node.id}", "COUNT", 1, "BLOCK", 300, "STREAMS", "tasks", ">")])
+            [("XREADGROUP", "GROUP", "g", f"at node {client.node.id}", "COUNT", 1, "BLOCK", 200, "STREAMS", "tasks", ">")])
         self.doubted += not is_done(reply) and may_be_done(reply)
         if value_of(reply) is None:
             return

@@ -10,6 +10,8 @@ from load.workload import Workload
 
 
 class Messages(Workload):
+    think_seconds = 0.15
+
     def __init__(self, run):
         super().__init__(run)
         self.messages, self.events = Series("messages"), Series("keyspace notifications")

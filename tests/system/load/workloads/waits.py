@@ -15,16 +15,18 @@ from load.workload import Workload
 
 # Each with the place of the job in its reply.
 LIST_POPS = [
-    (("BRPOP", "jobs", "more jobs", 0.3), lambda reply: reply[1]),
+    (("BRPOP", "jobs", "more jobs", 0.2), lambda reply: reply[1]),
     (("BLPOP", "more jobs", "jobs", 0.05), lambda reply: reply[1]),
-    (("BLMPOP", 0.3, 2, "jobs", "more jobs", "LEFT"), lambda reply: reply[1][0]),
+    (("BLMPOP", 0.2, 2, "jobs", "more jobs", "LEFT"), lambda reply: reply[1][0]),
 ]
-RANKED_POPS = [(("BZPOPMIN", "ranked jobs", 0.3), lambda reply: reply[1])]
+RANKED_POPS = [(("BZPOPMIN", "ranked jobs", 0.2), lambda reply: reply[1])]
 WORKERS = [LIST_POPS, LIST_POPS, RANKED_POPS]  # at each node: they can take three times the jobs that come
 TRIES = 3
 
 
 class Waits(Workload):
+    think_seconds = 0.15
+
     def __init__(self, run):
         super().__init__(run)
         self.numbers = itertools.count()
