@@ -31,7 +31,8 @@ enum purpose {
     PURPOSE_WAYS,
     PURPOSE_SETTINGS,
     PURPOSE_TLS,
-    PURPOSE_FEATURES
+    PURPOSE_FEATURES,
+    PURPOSE_IDLERS
 };
 
 const struct fault_kind fault_kinds[FAULT_COUNT] = {
@@ -511,6 +512,29 @@ static void draw_changes(struct plan *plan, struct random *random)
     plan->gap_ns[FAULT_MEMBERS] = random_between(random, 100, 3000) * MS_NS;
 }
 
+/* In three runs of four with waits, faults and small values, clients wait at most nodes, and those often live on
+ * though they fall behind or are replaced. Small limits let a disk fill, and a follower need a snapshot, soon. */
+static void draw_idlers(struct plan *plan, struct random *random)
+{
+    static const enum fault often[] = { FAULT_DISK_FULL, FAULT_DISK_STALL, FAULT_ISOLATE };
+    struct config_limits *limits = &plan->config.limits;
+    struct workload *workload = &plan->workload;
+
+    if (!workload_has(workload, FEATURE_WAITS) || workload->value_bytes_max > 4096 ||
+        plan->node_count < 3 || plan->faults == 0 || is_slow(plan) || one_in(random, 4))
+        return;
+    workload->idlers = 2 * plan->node_count;
+    limits->clients += (uint32_t)workload->idlers;
+    limits->snapshot_log_bytes = 4096;
+    limits->log_tail_bytes = 0;
+    limits->segment_bytes = 65536;
+    if (limits->peer_window_bytes > 4096)
+        limits->peer_window_bytes = 4096;
+    const enum fault fault = often[random_below(random, sizeof often / sizeof often[0])];
+    plan->faults |= UINT32_C(1) << fault;
+    plan->gap_ns[fault] = random_between(random, 300, 1500) * MS_NS;
+}
+
 /* Runs in which a majority gets older data directories have other rules (restored.c), and no other fault. */
 #define RESTORES_ONE_IN 40
 #define ONLY_RESTORE (UINT32_C(1) << FAULT_RESTORE)
@@ -532,6 +556,7 @@ void plan_draw(struct plan *plan, uint64_t seed, const struct plan_limits *limit
     struct random settings = random_stream(seed, PURPOSE_SETTINGS);
     struct random tls = random_stream(seed, PURPOSE_TLS);
     struct random features = random_stream(seed, PURPOSE_FEATURES);
+    struct random idlers = random_stream(seed, PURPOSE_IDLERS);
 
     *plan = (struct plan){ .seed = seed };
     struct config *config = &plan->config;
@@ -554,6 +579,7 @@ void plan_draw(struct plan *plan, uint64_t seed, const struct plan_limits *limit
     fit_store(plan);
     draw_faults(plan, &faults);
     draw_changes(plan, &members);
+    draw_idlers(plan, &idlers);
     plan->duration_ns = random_between(&time, 5, 60) * S_NS;
     if (plan->workload.pipelines > 0) /* much happens in each second */
         plan->duration_ns /= 2;

@@ -49,6 +49,7 @@ struct workload { /* drawn by the plan */
     uint32_t resp;   /* per mille of clients that speak RESP */
     int transactors; /* more clients, which do (resp_session.h) */
     int workers;     /* and some that wait for elements (worker.h) */
+    int idlers;      /* more of these, which only wait, and for long */
     int pipelines;   /* and some that send all kinds of requests at once (pipeline.h) */
     bool has_users;  /* some log in as users, whose rights others change */
 };

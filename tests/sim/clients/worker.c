@@ -11,7 +11,7 @@
 #define PURPOSE 0x776f726bu    /* of the random streams, one for each client */
 #define ELSEWHERE_PER_MILLE 50 /* of the requests: the next one at another node */
 #define LEAVES_PER_MILLE 100   /* of the waits */
-#define STAYS_PER_MILLE 500    /* of those: much later */
+#define IDLE_MS_MAX 8000       /* an idler leaves by then */
 #define CHASE_NS_MAX UINT64_C(10000000)
 #define HURRY_NS_MAX UINT64_C(2000000)
 #define BACKOFF_NS_MAX UINT64_C(50000000)
@@ -86,6 +86,11 @@ static void schedule(struct worker *worker, enum event event, uint64_t after_ns)
 static bool chases(const struct worker *worker)
 {
     return worker->number == worker->all->options.workload->workers;
+}
+
+static bool idles(const struct worker *worker)
+{
+    return worker->number > worker->all->options.workload->workers;
 }
 
 static void wake_later(struct worker *worker, bool has_failed)
@@ -285,8 +290,9 @@ static void ask(struct worker *worker, int answers, const char *text, uint32_t n
     worker->sent++;
     trace_line(options->trace, -1, "worker %d to n%d: %.*s", worker->number, worker->talker.node,
                (int)strcspn(text, "\r"), text);
+    const uint64_t wait_ms = idles(worker) ? IDLE_MS_MAX : 2 * WAIT_MS_MAX;
     schedule(worker, EVENT_TIMEOUT,
-             options->workload->timeout_ns + (worker->takes ? 2 * WAIT_MS_MAX * MS_NS : 0));
+             options->workload->timeout_ns + (worker->takes ? wait_ms * MS_NS : 0));
     talker_say(&worker->talker, text);
 }
 
@@ -433,23 +439,34 @@ static void take_by(struct worker *worker, const struct way *way, int ms)
     worker->lacks = way->lacks;
 }
 
-/* Who waits for ever leaves after a while. Some stay through whole faults. */
 static void take(struct worker *worker)
 {
     const struct way *way = draw_way(worker);
     const bool leaves = random_chance(&worker->random, LEAVES_PER_MILLE);
-    const bool stays = leaves && random_chance(&worker->random, STAYS_PER_MILLE);
-    const uint64_t ms = random_below(
-        &worker->random, stays ? worker->all->options.workload->timeout_ns / MS_NS : WAIT_MS_MAX);
+    const uint64_t ms = random_below(&worker->random, WAIT_MS_MAX);
 
     take_by(worker, way, leaves ? 0 : (int)ms + 1);
     if (leaves)
         schedule(worker, EVENT_LEAVE, ms * MS_NS);
 }
 
+/* Waits through whole faults. Half of these waits are for a group, since the log names their clients. */
+static void idle(struct worker *worker)
+{
+    const enum taking takes = random_chance(&worker->random, 500) ? READS : TAKES;
+    const struct way *way;
+
+    do
+        way = draw_way(worker);
+    while (!waits(way) || way->takes != takes);
+    take_by(worker, way, 0);
+    schedule(worker, EVENT_LEAVE,
+             random_between(&worker->random, IDLE_MS_MAX / 2, IDLE_MS_MAX) * MS_NS);
+}
+
 /* -- After an election --------------------------------------------------------------------------- */
 
-/* The last worker brings an element by each new leader, and at once asks the former one for it, which
+/* One worker brings an element by each new leader, and at once asks the former one for it, which
  * may think that it still leads. */
 static void chase(struct worker *worker)
 {
@@ -512,6 +529,8 @@ static void on_wake(struct worker *worker)
         talker_hang_up(&worker->talker);
     if (worker->talker.end == NULL)
         connect_to_any(worker);
+    else if (idles(worker))
+        idle(worker);
     else if (wants_change(worker))
         change_user(worker);
     else if (random_chance(&worker->random, has_many ? 100 : 450))
@@ -570,7 +589,8 @@ struct workers *workers_new(const struct resp_sessions_options *options)
         abort();
     *workers =
         (struct workers){ .options = *options,
-                          .count = options->workload->workers + (options->workload->workers > 0),
+                          .count = options->workload->workers + (options->workload->workers > 0) +
+                                   options->workload->idlers,
                           .leader = -1,
                           .is_stopped = true };
     workers->members = calloc((size_t)workers->count + 1, sizeof *workers->members);

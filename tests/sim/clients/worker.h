@@ -1,6 +1,6 @@
 /* Simulated clients that wait for elements, and clients that bring some, by any node. Each element is
  * there once, so the oracle can follow it (rules S30, S31, S36 and S37). One more than
- * workload.workers asks former leaders for what new ones have got.
+ * workload.workers asks former leaders for what new ones have got; workload.idlers more only wait.
  *
  * Where workload.has_users is set, some log in as users, and others change what these may do. Who
  * may have lost a right asks at once (S33). */

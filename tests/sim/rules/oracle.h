@@ -218,7 +218,7 @@ uint64_t oracle_group_asked(struct oracle *oracle, int node);
 uint64_t oracle_group_told(struct oracle *oracle, uint64_t read, uint64_t number);
 void oracle_group_ended(struct oracle *oracle, uint64_t read, enum exec_end end);
 /* Its node has answered that the outcome is unknown (S36). */
-void oracle_group_given_up(struct oracle *oracle, uint64_t read);
+void oracle_group_given_up(struct oracle *oracle, uint64_t number);
 /* What an answer may say is not there: an element of a list or sorted set, an entry that the group has not read, or
  * the group. */
 enum lack {

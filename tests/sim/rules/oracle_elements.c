@@ -283,7 +283,8 @@ uint64_t oracle_group_asked(struct oracle *oracle, int node)
 
     oracle->group_reads = oracle_grow(oracle->group_reads, oracle->group_read_count,
                                       &oracle->group_read_capacity, sizeof *oracle->group_reads);
-    oracle->group_reads[oracle->group_read_count++] = (struct group_read){ .node = node };
+    oracle->group_reads[oracle->group_read_count++] =
+        (struct group_read){ .node = node, .asked_ns = oracle_now_ns(oracle) };
     memory_enter(before);
     return oracle->group_read_count;
 }

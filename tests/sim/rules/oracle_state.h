@@ -149,6 +149,7 @@ struct watched { /* a node */
     uint64_t committed_ns; /* when its commit index has last moved, or nothing waited for that */
     uint64_t committed_ms; /* the same by its own clock, which a flush that blocks moves on */
     uint64_t stalled_ns;   /* when it has last led without that for long; 0: never */
+    uint64_t installed_term;
     uint64_t installed_ns; /* when it has last got a snapshot in the place of its store */
 };
 
@@ -227,7 +228,9 @@ struct followed {
 /* XREADGROUP: how many entries the log gives to its consumer, and how many its client was told. */
 struct group_read {
     uint64_t given, told;
-    int node;                 /* that was asked */
+    int node; /* that was asked */
+    uint64_t asked_ns;
+    uint64_t snapshot_term; /* a snapshot from the leader of this term has ended it; 0: none has */
     uint64_t given_up_before; /* that node has ended it before this entry was made; 0: it has not */
     bool was_refused;
 };

@@ -29,6 +29,7 @@ void unknown_on_step(struct oracle *oracle, int slot, const struct raft *raft,
     node->election_ns = raft->election_ms_max * NS_PER_MS_MIN;
     if (event->type == RAFT_INSTALLED) {
         node->installed_ns = oracle_now_ns(oracle);
+        node->installed_term = raft->term;
         oracle->has_lost_waits = true;
     }
     if (node->awaits_commit &&

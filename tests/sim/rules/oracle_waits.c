@@ -14,6 +14,8 @@
 
 /* A leader may notice this many heartbeats late that a follower is stuck. */
 #define LATE_HEARTBEATS 3
+/* A younger wait may reach the leader together with the word that the snapshot is installed. */
+#define TOLD_NS UINT64_C(500000000)
 
 /* A leader that is paused notices nothing, so a step counts for a heartbeat at most. */
 static void follow(struct follower *follower, const struct raft *raft, const struct raft_peer *peer,
@@ -51,14 +53,19 @@ void waits_on_step(struct oracle *oracle, int slot, const struct raft *raft,
     }
 }
 
-void oracle_group_given_up(struct oracle *oracle, uint64_t read)
+/* The node's word may be long on its way. But a leader that has sent it a snapshot needs none. */
+void oracle_group_given_up(struct oracle *oracle, uint64_t number)
 {
+    struct group_read *read = &oracle->group_reads[number - 1];
+    const struct watched *node = &oracle->nodes[read->node];
     uint64_t last = oracle->ledger.last;
 
     for (int slot = 0; slot < RAFT_VOTERS_MAX; slot++)
         if (last < oracle->nodes[slot].log.last)
             last = oracle->nodes[slot].log.last;
-    oracle->group_reads[read - 1].given_up_before = last + 1;
+    read->given_up_before = last + 1;
+    if (node->installed_ns > read->asked_ns + TOLD_NS)
+        read->snapshot_term = node->installed_term;
 }
 
 /* -1: not known. */
@@ -90,10 +97,9 @@ static void check_call(struct oracle *oracle, int leader, const struct entry *en
                    "entry %" PRIu64 " of node %d serves a wait of node %d, which %s", entry->index,
                    leader, home, follower->unable);
     if (read != NULL && read->given_up_before != 0 &&
-        follower->batch_match >= read->given_up_before)
+        (follower->batch_match >= read->given_up_before || entry->term == read->snapshot_term))
         trace_fail(oracle->options.trace, "S36",
-                   "entry %" PRIu64 " of node %d serves a wait that node %d has given up, and that "
-                   "node has acknowledged newer entries",
+                   "entry %" PRIu64 " of node %d serves a wait that node %d has given up",
                    entry->index, leader, home);
 }
 
