@@ -300,10 +300,13 @@ int engine_expect(struct engine *engine, const char *host)
                : -EINVAL;
 }
 
-/* Subjects without a common name do not tell their owners apart: a URI does. */
+/* Also while the engine is not open: a client can bring that about with half a key update, and would
+ * pass for one without a certificate.
+ *
+ * Subjects without a common name do not tell their owners apart: a URI does. */
 bool engine_shows_other(const struct engine *engine)
 {
-    const X509 *shown = engine_is_open(engine) ? SSL_get0_peer_certificate(engine->ssl) : NULL;
+    const X509 *shown = engine->ssl != NULL ? SSL_get0_peer_certificate(engine->ssl) : NULL;
 
     if (shown == NULL)
         return false;

@@ -665,6 +665,38 @@ START_TEST(who_comes_with_the_right_certificate_gets_in)
 }
 END_TEST
 
+/* After a failure the library is back in a handshake, as it is in the midst of a key update. A client
+ * that seemed to have no certificate then would become the default user. */
+START_TEST(a_certificate_that_was_shown_stays_so)
+{
+    static const uint8_t damaged[5 + 32] = { 0x17, 3, 3, 0, 32 };
+    const struct tls_identity node = make(&authority, "node", "db0", -1, 1);
+    const struct tls_identity ada = make(&authority, "ada", NULL, -1, 1);
+    const struct tls_files node_files = { path_of("node.crt"), path_of("node.key"),
+                                          .authorities = path_of("ca.crt"), .host = "db0" };
+    const struct tls_files client_files = { path_of("client.crt"), path_of("client.key"),
+                                            .authorities = path_of("ca.crt") };
+    struct error error;
+    struct pair pair;
+    char byte;
+
+    save_identity("node", &node);
+    save_identity("client", &ada);
+    pair_connect(&pair, tls_client_new(os, &client_files, &error),
+                 tls_server_new(os, &node_files, &error));
+    struct tls *dialled = pair.ends[1].tls;
+    ck_assert(!tls_shows_other(dialled));
+    pair.ends[0].to_send = pair.ends[1].to_send = 1;
+    run(&pair);
+    ck_assert(tls_shows_other(dialled));
+    ck_assert_int_eq(write(pair.ends[0].fd, damaged, sizeof damaged), sizeof damaged);
+    ck_assert_int_lt(tls_recv(dialled, &byte, 1), 0);
+    ck_assert(!tls_is_open(dialled));
+    ck_assert(tls_shows_other(dialled));
+    pair_close(&pair);
+}
+END_TEST
+
 /* A client and a node that have accepted each other. */
 static void pair_meet(struct pair *pair)
 {
@@ -863,6 +895,7 @@ int main(void)
     tcase_set_timeout(tcase, 60);
     tcase_add_loop_test(tcase, who_comes_with_the_right_certificate_gets_in, 0,
                         sizeof visits / sizeof visits[0]);
+    tcase_add_test(tcase, a_certificate_that_was_shown_stays_so);
     tcase_add_test(tcase, a_socket_that_has_room_takes_many_records);
     tcase_add_test(tcase, the_end_is_told);
     tcase_add_test(tcase, the_end_can_be_told_twice);
