@@ -27,7 +27,7 @@ int operator_refuse(const struct cli *cli, const struct survey *survey)
         return cli_say(CLI_NOT_DONE, "no leader was found: `raftkv status` says what to do");
     if (denied->contact == SURVEY_NO_TLS)
         return cli_say(CLI_NOT_DONE, "%s: %s", denied->fault.what, denied->fault.remedy);
-    return cli_say(CLI_NOT_DONE, "%s wants %s: see --password-file",
+    return cli_say(CLI_NOT_DONE, "%s wants %s, or a user with more rights: see --password-file",
                    place_text(&denied->place, place),
                    cli->password[0] == '\0' ? "a password" : "another password");
 }

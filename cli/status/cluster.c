@@ -272,7 +272,8 @@ void cluster_put_facts(FILE *facts, const struct survey *survey, const char *sel
         cluster_find(survey, "peer_tls", "allow") | cluster_find(survey, "client_tls", "allow");
     bool has_password = cluster_find(survey, "password", "yes") != 0;
 
-    if (survey->source >= 0) {
+    /* A user may be allowed to see the members, and nothing else: that says nothing of a majority. */
+    if (survey->source >= 0 && survey->nodes[survey->source].contact != SURVEY_DENIED) {
         put_clusters(facts, survey);
         put_voters(facts, survey, self);
         if (!cluster_has_leader(survey)) {

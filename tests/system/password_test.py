@@ -70,7 +70,7 @@ def clients_give_a_password(build):
             (cluster.directory / "given").write_text(f"{password}\n")
             for command in ("transfer",), ("member", "list"):
                 done = call(cluster, *(["--password-file", cluster.directory / "given"] if password else []), *command)
-                check(done.returncode == 2 and b" wants " + what + b": see --password-file\n" in done.stderr,
+                check(done.returncode == 2 and b" wants " + what + b", or a user with more rights: see" in done.stderr,
                       f"it is refused for what it lacks: {done}")
         log = "\n".join(node.log_lines())
         check(SECRET not in log and "another" not in log, "no password stands in the log")

@@ -509,6 +509,9 @@ def raftkv_manages_them(build):
 
         done = call(cluster, "get", "k", login={"RAFTKV_USER": "worker", "RAFTKV_PASSWORD": "x"})
         check(b"want another password" in done.stderr, f"who fails to log in goes on as nobody else: {done}")
+        done = call(cluster, "status", login={"RAFTKV_USER": "worker", "RAFTKV_PASSWORD": "pw"})
+        check(b"+info" in done.stdout and b"There is no majority" not in done.stdout,
+              f"who may see the members, and not their status, is not told to recover: {done}")
 
         file = cluster.directory / "users.acl"
         for wrong, said in [
