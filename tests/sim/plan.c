@@ -523,14 +523,15 @@ static void draw_idlers(struct plan *plan, struct random *random)
     if (!workload_has(workload, FEATURE_WAITS) || workload->value_bytes_max > 4096 ||
         plan->node_count < 3 || plan->faults == 0 || is_slow(plan) || one_in(random, 4))
         return;
-    workload->idlers = 2 * plan->node_count;
+    const enum fault fault = often[random_below(random, sizeof often / sizeof often[0])];
+    if (fault != FAULT_ISOLATE) /* they would take what a former leader is to be asked for */
+        workload->idlers = 2 * plan->node_count;
     limits->clients += (uint32_t)workload->idlers;
     limits->snapshot_log_bytes = 4096;
     limits->log_tail_bytes = 0;
     limits->segment_bytes = 65536;
     if (limits->peer_window_bytes > 4096)
         limits->peer_window_bytes = 4096;
-    const enum fault fault = often[random_below(random, sizeof often / sizeof often[0])];
     plan->faults |= UINT32_C(1) << fault;
     plan->gap_ns[fault] = random_between(random, 300, 1500) * MS_NS;
 }
