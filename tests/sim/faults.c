@@ -747,8 +747,7 @@ static void fault_event(void *owner, uint64_t argument)
     plan_next(world, fault);
 }
 
-/* Of some requests, one after the other. */
-static uint64_t rush_ns(const struct plan *plan)
+uint64_t faults_rush_ns(const struct plan *plan)
 {
     return RUSH_TRIPS * (2 * plan->delay_max_ns + plan->costs.flush_max_ns);
 }
@@ -765,7 +764,7 @@ static void plan_next(struct world *world, enum fault fault)
 {
     uint64_t gap = world->plan->gap_ns[fault];
     uint64_t wait = random_between(&world->chance[fault], gap / 2, gap + gap / 2);
-    uint64_t rush = rush_ns(world->plan) < wait ? rush_ns(world->plan) : wait;
+    uint64_t rush = faults_rush_ns(world->plan) < wait ? faults_rush_ns(world->plan) : wait;
 
     timeline_at(world->timeline, now_ns(world) + wait - rush, rush_event, world, rush);
     timeline_at(world->timeline, now_ns(world) + wait, fault_event, world, fault);

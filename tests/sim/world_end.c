@@ -431,6 +431,9 @@ static void end_leader(struct world *world, int leader)
  * what was asked before a power cut, of which the client has heard nothing.) */
 static void lose_leader(struct world *world, uint32_t core)
 {
+    pipelines_rush(world->pipelines, faults_rush_ns(world->plan));
+    world_run_for(world, faults_rush_ns(world->plan));
+
     uint64_t term;
     int leader = oracle_newest_leader(world->oracle, &term);
     uint32_t rest = serving(world, core) & ~(UINT32_C(1) << leader);

@@ -147,6 +147,8 @@ uint64_t world_election_ns(const struct world *world);
 /* -- faults.c ------------------------------------------------------------------------------------ */
 
 void faults_start(struct world *world);
+/* How long before a fault pipelines begin to make no pause. */
+uint64_t faults_rush_ns(const struct plan *plan);
 /* A node is in this role now: faults that waited for one strike. */
 void faults_after_turn(struct world *world, int slot);
 /* Everything is as it was before the first fault; what is down, damaged or paused stays so. */

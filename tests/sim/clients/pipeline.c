@@ -19,6 +19,9 @@
 #define USER_PER_MILLE 300     /* of the connections */
 /* A node takes requests of one kind together; another kind waits for their answers. */
 #define ALIKE_PER_MILLE 500
+/* So some bursts have scripts alone, among keys that expire all the time. */
+#define SCRIPTS_PER_MILLE 500
+#define OF_SCRIPTS (FEATURE_SCRIPTS | FEATURE_EXPIRY)
 
 /* What an answer must be, unless it is an error. A value is the number of a write, or null. */
 enum answer {
@@ -54,7 +57,7 @@ static const struct row {
     { FEATURE_SCRIPTS, true, "s",
       "EVAL \"return {'$',redis.call('set',KEYS[1],$,'get')}\" 1 " KEY },
     { FEATURE_SCRIPTS | FEATURE_EXPIRY, false, "o",
-      "EVAL \"for i=1,12 do redis.call('set',KEYS[1]..i,$,'px',i*i) end return 1\" 1 " PIPELINE_MARK
+      "EVAL \"for i=1,20 do redis.call('set',KEYS[1]..i,$,'px',i) end return 1\" 1 " PIPELINE_MARK
       "brief" },
     /* It writes nothing if the lock is taken. */
     { FEATURE_SCRIPTS | FEATURE_EXPIRY, false, "s",
@@ -354,23 +357,27 @@ static void add_row(struct pipeline *pipeline, const struct row *row, char text[
     add_words(pipeline, "\r\n", text);
 }
 
-static const struct row *draw_row(struct pipeline *pipeline)
+static const struct row *draw_row(struct pipeline *pipeline, uint32_t features)
 {
     const struct row *row;
 
     do
         row = &rows[random_below(&pipeline->random, ROWS)];
-    while (!workload_has(pipeline->all->options.workload, row->features));
+    while ((row->features & ~features) != 0 ||
+           (features == OF_SCRIPTS && (row->features & FEATURE_SCRIPTS) == 0));
     return row;
 }
 
 static void add_burst(struct pipeline *pipeline, char text[TALKER_OUT_SIZE])
 {
+    const struct workload *workload = pipeline->all->options.workload;
+    const bool is_of_scripts =
+        workload_has(workload, OF_SCRIPTS) && random_chance(&pipeline->random, SCRIPTS_PER_MILLE);
     const struct row *row = NULL;
 
     for (uint64_t left = random_between(&pipeline->random, 1, BURST_MAX); left > 0; left--) {
         if (row == NULL || !random_chance(&pipeline->random, ALIKE_PER_MILLE))
-            row = draw_row(pipeline);
+            row = draw_row(pipeline, is_of_scripts ? OF_SCRIPTS : workload->features);
         add_row(pipeline, row, text);
     }
     add_row(pipeline, &last_row, text);
