@@ -301,7 +301,7 @@ static const struct opcode opcodes[KV_OPCODE_PLACES] = {
     CHANGE(SPOP)          = { "spop", 4, 1, 1, 1, 1, { ANY, COUNT }, KV_TO_GIVEN, OF_SETS, cost_pop,
                               .carry_out = job_pop_members, .event = "sspop" },
     CHANGE(SMOVE)         = { "smove", 4, 3, 2, 1, 1, { 0 }, 0, MAKES_KEYS | FROM_FIRST | OF_SETS,
-                              cost_put, .carry_out = job_move_member, .event = "ssadd" },
+                              cost_move_member, .carry_out = job_move_member, .event = "ssadd" },
     CHANGE(SSTORE)        = { "sinterstore", 4, 1, 1, 2, MANY, { CHOICE_OF_3 }, 0,
                               MAKES_KEYS | COPIES | TO_ANY | OF_SETS, cost_combine_sets,
                               .carry_out = job_store_sets, .event = "ssinterstore" },

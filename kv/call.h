@@ -660,12 +660,13 @@ struct kv_cost {
     uint64_t given;      /* entries that it may give to a consumer, of those that there are now */
     uint64_t added;      /* bytes by which it may make the pages of a collection larger */
     uint64_t collection; /* the pages of a collection that it may store under another key */
-    /* Bytes of pending entries and consumers, which `grown` leaves out: reading a queue is a way to
-     * make room, so a full store takes some more of these. */
-    uint64_t reserve;
-    uint32_t longest; /* the longest value that it may write */
-    uint32_t element; /* the longest that it may add to a collection */
-    bool takes;       /* it takes values from their keys, and keeps them */
+    uint64_t pending;    /* bytes of pending entries and consumers, which `grown` leaves out */
+    uint32_t longest;    /* the longest value that it may write */
+    uint32_t element;    /* the longest that it may add to a collection */
+    /* What it adds comes with making room or taking rights away, so a full store has a reserve for it.
+     * That holds for `pending` in any case. */
+    bool uses_reserve;
+    bool takes; /* it takes values from their keys, and keeps them */
 };
 void kv_call_cost(const struct kv *kv, const struct kv_call *call, const struct kv_pending *pending,
                   struct kv_cost *cost);

@@ -458,12 +458,28 @@ void cost_add_entry(const struct estimate *estimate)
     estimate->cost->grown += STRING_SHORT_MAX + COLLECTION_ELEMENT_BYTES;
 }
 
-/* Each word is compared with all that the user has. */
+/* Whether the call only switches a user off who is in the store already, or is the default one. */
+static bool switches_off(const struct estimate *estimate)
+{
+    static const struct kv_argument off = { (const uint8_t *)"off", 3 };
+    static const struct kv_argument first = { (const uint8_t *)KV_DEFAULT_USER,
+                                              sizeof KV_DEFAULT_USER - 1 };
+    struct found user;
+
+    return estimate->call->count == 2 && job_is_same(&estimate->second, &off) &&
+           (job_is_same(&estimate->key, &first) ||
+            job_find(kv_database(estimate->kv, KV_USERS), &estimate->key, &user));
+}
+
+/* A user can be locked out however full the store is. Each word is compared with all that the user
+ * has. */
 void cost_users(const struct estimate *estimate)
 {
     const struct kv_call *call = estimate->call;
 
-    estimate->cost->grown += call->arguments_size + (uint64_t)call->count * ITEM_BYTES;
+    if (call->opcode == KV_CALL_SET_USER && !switches_off(estimate))
+        estimate->cost->grown = call->arguments_size + (uint64_t)call->count * ITEM_BYTES;
+    estimate->cost->uses_reserve = true;
     estimate->cost->moved += (uint64_t)call->count * KV_USER_RIGHTS_MAX;
     tells(estimate, 0);
 }
@@ -494,13 +510,16 @@ static uint64_t gone_with(const struct estimate *estimate)
                : 0;
 }
 
-/* A new consumer has its name twice. */
+/* Only a new group or consumer takes memory; a consumer has its name twice. */
 void cost_change_group(const struct estimate *estimate)
 {
     const int64_t action = estimate->call->numbers[0];
 
     puts_elements(estimate, 4);
-    estimate->cost->grown += estimate->call->arguments_size;
+    if (action == KV_GROUP_CREATE || action == KV_GROUP_CREATE_CONSUMER)
+        estimate->cost->grown += estimate->call->arguments_size;
+    else
+        estimate->cost->grown = 0;
     if (action == KV_GROUP_DELETE_CONSUMER || action == KV_GROUP_DESTROY)
         estimate->cost->moved += gone_with(estimate);
 }
@@ -646,12 +665,18 @@ void cost_one(const struct estimate *estimate)
     tells(estimate, size_of_one(estimate, estimate->call->numbers[0]));
 }
 
+void cost_move_member(const struct estimate *estimate)
+{
+    cost_put(estimate);
+    estimate->cost->uses_reserve = true;
+}
+
 void cost_move_one(const struct estimate *estimate)
 {
     const uint64_t size =
         size_of_one(estimate, (estimate->call->options & KV_AT_RIGHT) != 0 ? -1 : 0);
 
-    cost_put(estimate);
+    cost_move_member(estimate);
     estimate->cost->moved += 2 * size;
     estimate->cost->grown += size;
     estimate->cost->added += PAGES_FACTOR * size;
@@ -807,6 +832,8 @@ void kv_cost_add(struct kv_cost *sum, const struct kv_call *call, const struct k
 {
     const bool is_first = sum->told == 0; /* each has an answer */
 
+    if (cost->grown > 0)
+        sum->uses_reserve = cost->uses_reserve && (sum->grown == 0 || sum->uses_reserve);
     sum->grown += cost->grown;
     if (call->opcode == KV_CALL_CLEAR && !is_first)
         sum->grown += cost->moved / 2;
@@ -815,7 +842,7 @@ void kv_cost_add(struct kv_cost *sum, const struct kv_call *call, const struct k
     sum->given += cost->given;
     sum->added += cost->added;
     sum->collection = larger(sum->collection, cost->collection);
-    sum->reserve += cost->reserve;
+    sum->pending += cost->pending;
     sum->longest = cost->longest > sum->longest ? cost->longest : sum->longest;
     sum->element = cost->element > sum->element ? cost->element : sum->element;
     sum->takes |= cost->takes;

@@ -364,7 +364,7 @@ static void gives(const struct estimate *estimate, uint64_t entries)
 /* Entries become pending that were not. */
 static void adds_pending(const struct estimate *estimate, uint64_t entries)
 {
-    estimate->cost->reserve += entries * KV_PENDING_BYTES;
+    estimate->cost->pending += entries * KV_PENDING_BYTES;
     estimate->cost->added += entries * KV_PENDING_BYTES;
 }
 

@@ -50,7 +50,7 @@ job_cost cost_put, cost_remove; /* of elements that the call names */
 job_cost cost_get_values;       /* of fields */
 job_cost cost_all, cost_some, cost_pop, cost_scan_elements, cost_combine_sets;
 job_cost cost_one, cost_move_one; /* element of a list */
-job_cost cost_store_range;
+job_cost cost_store_range, cost_move_member;
 job_cost cost_range, cost_pop_any;                        /* elements of a list */
 job_cost cost_insert, cost_remove_equal, cost_find_equal; /* searches a list */
 job_cost cost_add_entry, cost_change_group;

@@ -4,8 +4,8 @@
 #include "server/script/state.h"
 
 /* The other flags are accepted, but have no effect here. */
-static const char no_writes[] = "no-writes";
-static const char *const flags[] = { no_writes, "allow-oom", "allow-stale", "no-cluster",
+static const char no_writes[] = "no-writes", allow_oom[] = "allow-oom";
+static const char *const flags[] = { no_writes, allow_oom, "allow-stale", "no-cluster",
                                      "allow-cross-slot-keys" };
 
 static bool is_word(const char *word, size_t size, const char *other)
@@ -30,7 +30,8 @@ static void take_flags(struct first_line *line, const char *at, const char *end)
             i++;
         if (i == sizeof flags / sizeof flags[0])
             complain(line, "Unexpected flag in script shebang: ", at, size);
-        line->is_read_only |= is_word(at, size, no_writes);
+        line->flags.reads_only |= is_word(at, size, no_writes);
+        line->flags.allows_oom |= is_word(at, size, allow_oom);
         is_more = comma != NULL;
         at += size + 1;
     }

@@ -452,8 +452,7 @@ static void call(lua_State *lua)
     else if (!take_arguments(lua, scripts, count))
         answer_put_error(heard, "ERR Lua redis lib command arguments must be strings or integers");
     else
-        scripts->host.call(scripts->host.context, scripts->arguments, count, scripts->reads_only,
-                           heard);
+        scripts->host.call(scripts->host.context, scripts->arguments, count, scripts->flags, heard);
     script_count(lua, 10); /* in addition to what the host has counted */
     (void)push_answer(lua, buffer_front(heard), heard->size);
 }

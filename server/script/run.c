@@ -354,9 +354,8 @@ void scripts_run(struct scripts *scripts, const struct script *script, struct bu
 
     scripts->script = script;
     scripts->answer = &result;
-    scripts->reads_only =
-        script->reads_only ||
-        script_first_line((const char *)script->source, script->source_size).is_read_only;
+    scripts->flags = script_first_line((const char *)script->source, script->source_size).flags;
+    scripts->flags.reads_only |= script->reads_only;
     scripts->version = 2;
     scripts->random = next_seed(scripts);
     set_interval(scripts, INTERVAL_MAX);

@@ -19,13 +19,18 @@
 
 struct scripts; /* opaque */
 
+/* What the first line of a script says, as in "#!lua flags=no-writes,allow-oom". */
+struct script_flags {
+    bool reads_only; /* its commands are refused if they write */
+    bool allows_oom; /* it may write to a full store */
+};
+
 /* Answers are stored as pieces: see script/answer.h. */
 struct script_host {
     void *context;
-    /* Runs the command, and puts its answer into `answer`, which is empty. `reads_only`: refuse the
-     * command if it writes. */
+    /* Runs the command, and puts its answer into `answer`, which is empty. */
     void (*call)(void *context, const struct kv_argument *arguments, uint32_t count,
-                 bool reads_only, struct buffer *answer);
+                 struct script_flags flags, struct buffer *answer);
     /* redis.log(): a text from the user. */
     void (*note)(void *context, const char *text, size_t size);
     uint64_t seed; /* drawn by chance: from it, each run gets other numbers of math.random() */

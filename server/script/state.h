@@ -22,7 +22,7 @@ struct scripts {
     const struct script *script; /* NULL: none */
     struct buffer *answer;
     int interval; /* how many instructions run between two checks */
-    bool reads_only;
+    struct script_flags flags;
     int version;     /* the version of RESP for its answers: redis.setresp() */
     uint64_t random; /* the state of math.random() */
 
@@ -64,8 +64,8 @@ extern const luaL_Reg script_pattern_functions[];
 
 /* first_line.c: `#!lua flags=…`, as in Redis. */
 struct first_line {
-    size_t size;       /* without the line end; 0: there is no such line */
-    bool is_read_only; /* no-writes */
+    size_t size; /* without the line end; 0: there is no such line */
+    struct script_flags flags;
     const char *error; /* an error and the wrong word; or NULL */
     const char *word;
     size_t word_size;

@@ -250,50 +250,6 @@ def copies_of_what_is_not_there_yet(build):
         check(writer.value("EXISTS", "large") == 1, "and is not done in part")
 
 
-def restarted_store_bytes(cluster):
-    node = cluster.nodes[0]
-    with node.connect(patience(20)) as connection:
-        check(connection.ask(b"snapshot\r\n").code == "OK", "a snapshot is saved")
-    node.kill()
-    return int(cluster.start().status()["store_bytes"])
-
-
-def copies_of_a_collection_fit_after_a_restart(build):
-    """One by one; and in one pipeline with the writes that make the list, each a copy of the one before."""
-    limit = 16 << 20
-    pushes = [["RPUSH", "copy0", *[b"e" * 100] * 1000]] * 20
-    copies = [["COPY", f"copy{number}", f"copy{number + 1}"] for number in range(60)]
-    for is_pipelined in False, True:
-        with Cluster(build, 1, limits={"StoreBytes": limit}) as cluster:
-            with Resp(cluster.start().client_port, patience(20)) as client:
-                replies = client.ask_all(pushes + copies) if is_pipelined else \
-                    [client.ask(*command) for command in pushes + copies]
-                check(replies[len(pushes)] == b":1\r\n", f"there is room for a copy: {replies[len(pushes)]}")
-                check(any(reply.startswith(b"-OOM") for reply in replies), "but not for all")
-            loaded = restarted_store_bytes(cluster)
-            check(loaded <= limit, f"StoreBytes holds after a restart: {loaded} bytes")
-
-
-def pending_entries_take_an_eighth_more_at_most(build):
-    limit = 2 << 20
-    with Cluster(build, 1, limits={"StoreBytes": limit}) as cluster:
-        with Resp(cluster.start().client_port, patience(20)) as client:
-            groups = [f"group{number}" for number in range(20)]
-            client.ask_all([["XGROUP", "CREATE", "s", group, 0, "MKSTREAM"] for group in groups])
-            while not client.ask_all([["XADD", "s", "*", "f", "v" * 50]] * 100)[0].startswith(b"-OOM"):
-                pass
-            reads = [["XREADGROUP", "GROUP", group, "worker", "COUNT", 500, "STREAMS", "s", ">"] for group in groups]
-            first = client.value(*reads[0])[0][1]
-            check(len(first) == 500, "a full store is read")
-            check(any(client.ask(*read).startswith(b"-OOM") for read in reads * 40), "but not without end")
-            again = client.value("XREADGROUP", "GROUP", "group0", "worker", "COUNT", 500, "STREAMS", "s", 0)[0][1]
-            check(again == first, "what is pending can be read again")
-            check(client.value("XACK", "s", "group0", *(entry[0] for entry in first)) == 500, "and acknowledged")
-        loaded = restarted_store_bytes(cluster)
-        check(loaded <= limit * 9 // 8, f"the limit holds after a restart: {loaded} bytes")
-
-
 run(sizes_of_keys_and_values, any_byte_in_values_and_most_in_keys, what_is_malformed,
     results_of_cas_delete_and_noreply, a_small_pipeline_limit_is_backpressure,
-    a_limit_of_connections, few_descriptors, copies_of_what_is_not_there_yet,
-    copies_of_a_collection_fit_after_a_restart, pending_entries_take_an_eighth_more_at_most, seconds=60)
+    a_limit_of_connections, few_descriptors, copies_of_what_is_not_there_yet, seconds=60)

@@ -490,8 +490,10 @@ def a_full_store_stops_no_pop(build):
             observer.ask("SET", "told", "x")
 
             def fill():
+                """The reserve too."""
                 for size in (100000, 1000, 1):
-                    while other.ask("RPUSH", "ballast", "x" * size).startswith(b":"):
+                    while other.ask("EVAL", "#!lua flags=allow-oom\nreturn redis.call('rpush', 'ballast', ARGV[1])",
+                                    0, "x" * size).startswith(b":"):
                         pass
 
             fill()

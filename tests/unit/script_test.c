@@ -28,13 +28,13 @@ static bool is(const struct kv_argument *argument, const char *word)
 }
 
 static void call(void *context, const struct kv_argument *arguments, uint32_t count,
-                 bool reads_only, struct buffer *answer)
+                 struct script_flags flags, struct buffer *answer)
 {
     struct host *host = context;
     const struct kv_answer ok = { .type = KV_ANSWER_OK };
 
     host->calls++;
-    if (is(&arguments[0], "set") && reads_only) {
+    if (is(&arguments[0], "set") && flags.reads_only) {
         answer_put_error(answer, "ERR Write commands are not allowed from read-only scripts.");
     } else if (is(&arguments[0], "set") && count == 3) {
         snprintf(host->value, sizeof host->value, "%.*s", (int)arguments[2].size,

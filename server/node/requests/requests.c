@@ -124,7 +124,7 @@ const char *node_why_no_room(const struct node *node, size_t size)
 }
 
 /* Whether the store has room for a write, after the `ahead` bytes of commands that have not committed.
- * Consumer groups may go on reading a full store until an eighth more is taken. */
+ * A full store has a reserve, an eighth of StoreBytes, for writes that serve to make room. */
 static bool fits_store(const struct node *node, uint64_t ahead, const struct kv_cost *cost)
 {
     const struct node_waiting *waiting = &node->waiting;
@@ -135,10 +135,10 @@ static bool fits_store(const struct node *node, uint64_t ahead, const struct kv_
         kv_stats(node->kv, &stats);
     uint64_t bytes =
         stats.store_bytes + ahead + waiting->grown + waiting->grown_before + cost->grown;
-    if (cost->grown > 0 && bytes > limit)
+    if (cost->grown > 0 && !cost->uses_reserve && bytes > limit)
         return false;
-    bytes += (waiting->given + waiting->given_before) * KV_PENDING_BYTES + cost->reserve;
-    return cost->reserve == 0 || bytes <= limit + limit / 8;
+    bytes += (waiting->given + waiting->given_before) * KV_PENDING_BYTES + cost->pending;
+    return cost->grown + cost->pending == 0 || bytes <= limit + limit / 8;
 }
 
 const char *node_why_full(const struct node *node, const struct kv_command *command,

@@ -283,7 +283,10 @@ void node_carry_out(struct node *node, const struct kv_call *call, struct buffer
         return;
     }
     if (kv_call_changes(call)) {
+        if (program->runs_script && program->count == 0 && (cost.grown == 0 || cost.uses_reserve))
+            program->uses_reserve = true;
         kv_cost_add(&sum, call, &cost);
+        sum.uses_reserve |= program->uses_reserve;
         if (!may_write(node, call, &sum, answer))
             return;
         keep_call(program, call);
@@ -353,7 +356,7 @@ static void choose_database(struct node *node, const struct command_input *input
 
 /* redis.call() */
 static void on_call(void *context, const struct kv_argument *arguments, uint32_t count,
-                    bool reads_only, struct buffer *answer)
+                    struct script_flags flags, struct buffer *answer)
 {
     struct node *node = context;
     struct request request = { 0 };
@@ -373,8 +376,9 @@ static void on_call(void *context, const struct kv_argument *arguments, uint32_t
     const bool is_select = argument_is(&arguments[0], "select") && count == 2;
     const char *error = is_time || is_select ? rights_check_command(command_find(&arguments[0]),
                                                                     &input, &node->scripts.scratch)
-                                             : make_call(node, &input, reads_only, &request);
+                                             : make_call(node, &input, flags.reads_only, &request);
 
+    node->scripts.program.uses_reserve |= flags.allows_oom;
     if (error != NULL && strncmp(error, "NOPERM ", 7) == 0)
         session_note_denied_script(node->scripts.client, input.rights, rights_reason(error),
                                    &node->scripts.scratch.denied);

@@ -37,7 +37,10 @@ struct node_program {
     struct script_budget budget;
     uint32_t database; /* that the script at hand has chosen */
     bool reads_only;   /* it ends if it writes */
-    bool runs_script;  /* otherwise the call at hand is the transaction's own */
+    /* All its writes may use the reserve of a full store: a script has `allow-oom`, or began by making
+     * room, as a worker does that pops a job. Redis lets those go on without a bound. */
+    bool uses_reserve;
+    bool runs_script; /* otherwise the call at hand is the transaction's own */
 };
 
 /* The state of scripts in a turn. */

@@ -270,7 +270,7 @@ static void check_state(struct oracle *oracle, int slot, struct kv *kv)
     node->digest_index = node->applied_index;
 }
 
-/* S34. It shows in a store that was loaded, which shares no pages. Consumer groups may take an eighth more, and a
+/* S34. It shows in a store that was loaded, which shares no pages. The reserve is an eighth more, and a
  * write that fits may be the first of its database. */
 static void check_memory(const struct oracle *oracle, int slot, const struct kv *kv)
 {
