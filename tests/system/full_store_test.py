@@ -7,6 +7,7 @@ from cluster import CALM, Cluster, check, patience, run
 from resp import Resp
 
 LIMIT = 2 << 20
+BLOCK = 64 << 10  # the last write that fits may take a new block of memory
 # As Laravel's worker does: the reserved job is a little longer than the one that was popped.
 RESERVE_JOB = """local job = redis.call('lpop', KEYS[1])
 if not job then return false end
@@ -62,7 +63,7 @@ def what_moves_data_uses_the_reserve(build):
         use_the_reserve(client)
         check(client.ask(*moves[1]).startswith(b"-OOM"), "the reserve has an end")
         loaded = restarted_store_bytes(cluster)
-        check(loaded <= LIMIT * 9 // 8, f"which holds after a restart: {loaded} bytes")
+        check(loaded <= LIMIT * 9 // 8 + BLOCK, f"which holds after a restart: {loaded} bytes")
 
 
 def users_and_groups_are_removed_without_any_room(build):
@@ -119,7 +120,7 @@ def pending_entries_take_an_eighth_more_at_most(build):
             check(again == first, "what is pending can be read again")
             check(client.value("XACK", "s", "group0", *(entry[0] for entry in first)) == 500, "and acknowledged")
         loaded = restarted_store_bytes(cluster)
-        check(loaded <= limit * 9 // 8, f"the limit holds after a restart: {loaded} bytes")
+        check(loaded <= limit * 9 // 8 + BLOCK, f"the limit holds after a restart: {loaded} bytes")
 
 
 run(a_worker_works_a_queue_off, what_moves_data_uses_the_reserve, users_and_groups_are_removed_without_any_room,
