@@ -147,6 +147,18 @@ def a_script_is_refused_while_nothing_commits(build):
         eventually("scripts run again", lambda: ask_anew(node.client_port, "EVAL", "return 1", 0) == b":1\r\n")
 
 
+def scripts_take_turns_at_uncommitted_bytes(build):
+    """That limit passes by itself, so it is no reason for OOM; unless one script alone writes more."""
+    source = "local v = string.rep('x', 1000):rep(500) for _, k in ipairs(KEYS) do redis.call('SET', k, v) end return 1"
+    timing = {"HeartbeatMs": 500, "ElectionMinMs": 1000, "ElectionMaxMs": 1000}
+    with Cluster(build, 1, timing, limits={"UncommittedBytes": 1 << 20, "ValueBytes": 1 << 19}) as cluster:
+        cluster.start()
+        with Resp(cluster.nodes[0].client_port, timeout=patience(20)) as client:
+            answers = set(client.ask_all([("EVAL", source, 1, "a"), ("EVAL", source, 2, "a", "b")] * 10))
+            check(answers == {b":1\r\n"}, f"all are carried out: {answers}")
+            check(client.ask("EVAL", source, 3, "c", "d", "e").startswith(b"-OOM"), "this one can never be")
+
+
 def requests_can_be_told_apart(build):
     """Rate limiters name each request by the time or by chance, and count the names."""
     with Cluster(build, 1) as cluster:
@@ -346,7 +358,8 @@ def a_write_with_an_id_counts_once(build):
 
 
 run(no_update_is_lost, a_lock_outlives_its_leader, a_script_is_refused_while_nothing_commits,
-    requests_can_be_told_apart, what_a_script_may_not_call_is_logged, what_reaches_a_limit_is_logged,
+    scripts_take_turns_at_uncommitted_bytes, requests_can_be_told_apart,
+    what_a_script_may_not_call_is_logged, what_reaches_a_limit_is_logged,
     who_waits_for_a_script_does_not_spin, no_script_knows_of_a_death_before_the_log_does,
     those_that_run_together_share_their_limits, limits_count_what_was_done, a_write_with_an_id_counts_once,
     seconds=90)

@@ -141,19 +141,34 @@ static bool fits_store(const struct node *node, uint64_t ahead, const struct kv_
     return cost->grown + cost->pending == 0 || bytes <= limit + limit / 8;
 }
 
+uint64_t node_bytes_ahead(const struct node *node)
+{
+    return uncommitted_bytes(node) + node->waiting.size + node->scripts.commands.size;
+}
+
+const char *node_why_no_space(const struct node *node, const struct kv_command *command,
+                              const struct kv_cost *cost)
+{
+    const size_t size = kv_command_size(command);
+
+    if (size > node->config->limits.uncommitted_bytes)
+        return "UncommittedBytes: this write is larger than that";
+    if (!fits_store(node, node_bytes_ahead(node), cost))
+        return "memory (StoreBytes): delete keys, or raise the limit";
+    return node_why_no_room(node, size);
+}
+
 const char *node_why_full(const struct node *node, const struct kv_command *command,
                           const struct kv_cost *cost, enum reply_error *error)
 {
-    const struct config_limits *limits = &node->config->limits;
-    const struct node_waiting *waiting = &node->waiting;
-    size_t size = kv_command_size(command);
-    uint64_t ahead = uncommitted_bytes(node) + waiting->size + node->scripts.commands.size;
+    const uint64_t limit = node->config->limits.uncommitted_bytes;
+    const size_t size = kv_command_size(command);
 
     *error = REPLY_NO_SPACE;
-    if (size > limits->uncommitted_bytes)
-        return "UncommittedBytes: this write is larger than that";
+    if (size > limit) /* waiting would not help */
+        return node_why_no_space(node, command, cost);
     *error = REPLY_BUSY;
-    if (ahead + size > limits->uncommitted_bytes)
+    if (node_bytes_ahead(node) + size > limit)
         return "UncommittedBytes: too many bytes are waiting to be committed";
     if (!node_has_batch_left(node))
         return "1023 batches are waiting to be committed";
@@ -162,9 +177,7 @@ const char *node_why_full(const struct node *node, const struct kv_command *comm
         return "nothing commits: the disks of a majority are not responding";
 
     *error = REPLY_NO_SPACE;
-    if (!fits_store(node, ahead, cost))
-        return "memory (StoreBytes): delete keys, or raise the limit";
-    return node_why_no_room(node, size);
+    return node_why_no_space(node, command, cost);
 }
 
 /* What the call of a request costs, after the writes of its client that are under way. */

@@ -36,8 +36,12 @@ enum client_verdict node_refuse(struct client *client, const struct request *req
                                 enum reply_error error, const char *text, uint64_t *counter);
 /* Returns why the disks have no room for `size` more bytes in the turn's batch, or NULL if they have. */
 const char *node_why_no_room(const struct node *node, size_t size);
+/* The bytes of all commands that were taken and have not committed. */
+uint64_t node_bytes_ahead(const struct node *node);
 /* Returns why the command cannot enter the log now, or NULL if it can. `cost` is the cost of its
- * calls. */
+ * calls. The first leaves out the limits that pass as entries commit. */
+const char *node_why_no_space(const struct node *node, const struct kv_command *command,
+                              const struct kv_cost *cost);
 const char *node_why_full(const struct node *node, const struct kv_command *command,
                           const struct kv_cost *cost, enum reply_error *error);
 /* Adds the call of a wait to the turn's batch. Returns false if it cannot. Then `no_space` says what

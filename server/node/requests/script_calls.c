@@ -61,9 +61,8 @@ bool node_is_full_for(const struct node *node, size_t size, const struct kv_cost
         .has_identity = true, /* if it was forwarded */
         .value_size = (uint32_t)(node->scripts.program.calls.size + size + KV_CALL_HEADER_SIZE),
     };
-    enum reply_error error;
 
-    return node_why_full(node, &written, cost, &error) != NULL;
+    return node_why_no_space(node, &written, cost) != NULL;
 }
 
 /* Adds the call to those that enter the log. */

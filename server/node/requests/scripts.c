@@ -418,7 +418,8 @@ enum client_verdict node_take_script(struct node *node, struct client *client,
     scripts->answer_bytes += answer.size;
     if (is_over || os_now_ns(node->os) - scripts->began_ns > TURN_NS ||
         scripts->answer_bytes > TURN_ANSWER_BYTES ||
-        scripts->commands.size > node->config->limits.batch_bytes)
+        scripts->commands.size > node->config->limits.batch_bytes ||
+        node_bytes_ahead(node) > node->config->limits.uncommitted_bytes)
         scripts->turn = SCRIPTS_DONE;
     buffer_release(&answer);
     if (!has_room)

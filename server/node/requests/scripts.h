@@ -106,7 +106,8 @@ uint64_t node_answer_room(const struct node *node, const struct buffer *answer);
  * complete unless the program has reached a limit. */
 void node_carry_out(struct node *node, const struct kv_call *call, struct buffer *answer);
 /* Whether the log, the store or the disk has no room if the program writes a call of `size` more
- * bytes. `cost`: of all its writes. */
+ * bytes. `cost`: of all its writes. A program cannot wait once it runs, so the last one of a turn may
+ * take the entry past UncommittedBytes. */
 bool node_is_full_for(const struct node *node, size_t size, const struct kv_cost *cost);
 /* Adds these bytes to what the program writes. They change nothing in the store. */
 void node_log_saying(struct node *node, const uint8_t *bytes, size_t size);
