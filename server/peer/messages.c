@@ -388,13 +388,6 @@ uint64_t peers_stream_identity(struct peers *peers, uint32_t id, uint64_t number
     return number + peers->boot + (peer == NULL ? peers->boot : peer->boot);
 }
 
-bool peers_is_older(const struct peers *peers, uint32_t id)
-{
-    const struct peer *peer = peers_find_up(peers, id);
-
-    return peer != NULL && (peer->features & PEER_FEATURE_0_3) == 0;
-}
-
 bool peers_have_older(const struct peers *peers)
 {
     for (int i = 0; i < PEERS_PLACES; i++) {

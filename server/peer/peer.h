@@ -172,8 +172,6 @@ void peers_send_wait(struct peers *peers, uint32_t id, const struct peer_wait *w
 /* The number on the wire of a stream to or from node `id`, which may be this node: the same for both
  * processes, and never used again in that direction. */
 uint64_t peers_stream_identity(struct peers *peers, uint32_t id, uint64_t number);
-/* Whether node `id` is linked and runs the previous release. */
-bool peers_is_older(const struct peers *peers, uint32_t id);
 /* Whether a node to link with ran the previous release when it was linked last. */
 bool peers_have_older(const struct peers *peers);
 /* Whether a member has not been linked since this process began. */
