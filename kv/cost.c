@@ -180,7 +180,7 @@ void cost_expire(const struct estimate *estimate)
     tells(estimate, 0);
 }
 
-/* The value is read, or copied. The memory for a new name is not counted, for the same reason. */
+/* The value is read, or copied. */
 void cost_pass(const struct estimate *estimate)
 {
     uint64_t size = size_then(estimate, &estimate->key);
@@ -205,16 +205,24 @@ static uint64_t pages_then(const struct estimate *estimate)
     return larger(kv_pages_size(estimate->kv, &found.item), estimate->pending.collection);
 }
 
-void cost_rename(const struct estimate *estimate)
+static void passes_key(const struct estimate *estimate)
 {
     estimate->cost->collection = pages_then(estimate);
     cost_pass(estimate);
 }
 
+/* A key is often renamed to be worked off, or to replace another. */
+void cost_rename(const struct estimate *estimate)
+{
+    passes_key(estimate);
+    estimate->cost->grown = larger(estimate->second.size, estimate->key.size) - estimate->key.size;
+    estimate->cost->uses_reserve = true;
+}
+
 /* A large collection shares its pages with the copy, but counts twice (kv_stats). */
 void cost_copy(const struct estimate *estimate)
 {
-    cost_rename(estimate);
+    passes_key(estimate);
     estimate->cost->grown = size_then(estimate, &estimate->key) + estimate->second.size +
                             ITEM_BYTES + estimate->cost->collection + estimate->pending.added;
 }
@@ -734,12 +742,20 @@ void cost_find_equal(const struct estimate *estimate)
     tells(estimate, (wanted == 0 ? count : smaller(wanted, count)) * JOB_ANSWER_BYTES);
 }
 
+/* What a new sorted set takes for its index, which has each member again: no more than the `result`,
+ * nor than its sources have. */
+static uint64_t index_size(uint64_t result, const struct measured *sources)
+{
+    return smaller(result, sources->bytes);
+}
+
 void cost_store_range(const struct estimate *estimate)
 {
     const uint64_t told = told_by_range(estimate, &estimate->second);
+    const struct measured source = measure(estimate, &estimate->second);
 
     estimate->cost->moved += told;
-    estimate->cost->grown = told + estimate->key.size + ITEM_BYTES;
+    estimate->cost->grown = told + index_size(told, &source) + estimate->key.size + ITEM_BYTES;
     estimate->cost->collection = PAGES_FACTOR * told;
     leaves(estimate, COLLECTION_PACKED_MAX);
     tells(estimate, 0);
@@ -782,6 +798,7 @@ static struct combined measure_sets(const struct estimate *estimate, bool stores
         if (set.count < sets.smallest.count)
             sets.smallest = set;
         sets.sum.count += set.count;
+        sets.sum.bytes += set.bytes;
         sets.sum.told += set.told;
         sets.told_min = smaller(sets.told_min, set.told);
         sets.bytes_max = larger(sets.bytes_max, set.bytes);
@@ -821,6 +838,8 @@ void cost_combine_sets(const struct estimate *estimate)
     }
     estimate->cost->moved += work;
     estimate->cost->grown = stores ? result + estimate->key.size + ITEM_BYTES : 0;
+    if (call->opcode == KV_CALL_ZSTORE)
+        estimate->cost->grown += index_size(result, &sets.sum);
     estimate->cost->collection = stores ? PAGES_FACTOR * result : 0;
     leaves(estimate, stores ? COLLECTION_PACKED_MAX : 0);
     tells(estimate, stores || counts ? 0 : result);

@@ -39,7 +39,7 @@ static const struct {
     NAME(SCARD),       NAME(SRANDMEMBER), NAME(SSCAN),       NAME(SCOMBINE),
     NAME(SINTERCARD),  NAME(PUBLISH),     NAME(LPUSH),       NAME(LMPOP),
     NAME(LMOVE),       NAME(ZADD),        NAME(ZMPOP),       NAME(ZINTERCARD),
-    NAME(LTRIM),       NAME(ZREMRANGE),
+    NAME(LTRIM),       NAME(ZREMRANGE),   NAME(ZRANGESTORE), NAME(ZSTORE),
 };
 
 static const struct {

@@ -188,6 +188,33 @@ START_TEST(a_copy_costs_what_its_source_is_by_then)
 }
 END_TEST
 
+/* -- Growth without new bytes ------------------------------------------------------------------ */
+
+/* A sorted set has each member twice. Any eight bytes are a weight. */
+static const char *const sorted_stores[] = { "ZSTORE new '' big AAAAAAAA ; 1",
+                                             "ZRANGESTORE new big '' '' ; 0 -1" };
+
+START_TEST(a_stored_sorted_set_costs_what_it_takes)
+{
+    add(KV_CALL_ZADD, "big", 200, ELEMENT_MAX);
+    const uint64_t before = stats_of(kv).store_bytes;
+    const uint64_t grown = run("%s", sorted_stores[_i]).grown;
+    ck_assert_uint_gt(stats_of(kv).store_bytes, before + 2000000);
+    ck_assert_uint_le(stats_of(kv).store_bytes, before + grown + 65536);
+}
+END_TEST
+
+START_TEST(a_longer_name_takes_from_the_reserve)
+{
+    run("SET k v");
+    const struct kv_cost longer = run("RENAME k longer");
+    ck_assert_uint_eq(longer.grown, strlen("longer") - strlen("k"));
+    ck_assert(longer.uses_reserve);
+    ck_assert_uint_eq(run("RENAME longer k").grown, 0);
+    ck_assert_uint_eq(run("MOVE k k ; 1").grown, 0);
+}
+END_TEST
+
 /* -- Memory that is given back ------------------------------------------------------------------ */
 
 START_TEST(many_sorted_sets_that_are_cut_at_once_are_all_swept)
@@ -231,6 +258,8 @@ int main(void)
     tcase_add_loop_test(tc, a_copy_that_goes_makes_room, 0, LENGTH_OF(removals));
     tcase_add_test(tc, copies_go_with_a_large_database);
     tcase_add_loop_test(tc, a_copy_costs_what_its_source_is_by_then, 0, LENGTH_OF(detours));
+    tcase_add_loop_test(tc, a_stored_sorted_set_costs_what_it_takes, 0, LENGTH_OF(sorted_stores));
+    tcase_add_test(tc, a_longer_name_takes_from_the_reserve);
     tcase_add_test(tc, many_sorted_sets_that_are_cut_at_once_are_all_swept);
     tcase_add_test(tc, the_table_of_pages_shrinks);
 

@@ -101,16 +101,15 @@ static uint64_t measure(const struct twin *twin, uint32_t *longest)
     return bytes;
 }
 
-/* It has cost no more than was said before. A longer name is not counted, nor is what streams keep of what
- * was removed or read (kv/cost.c). */
+/* It has cost no more than was said before. What streams keep of what was removed or read is not
+ * counted (kv/cost.c). */
 static void check_cost(const struct run *run, const struct kv_cost *cost, uint64_t bytes_before,
                        uint32_t longest_before, const struct heard *heard, int opcode)
 {
     uint32_t longest;
     uint64_t bytes = measure(&run->twin, &longest);
     bool makes_room = opcode >= KV_CALL_XTRIM && opcode <= KV_CALL_XAUTOCLAIM;
-    if (bytes > bytes_before + cost->grown && opcode != KV_CALL_RENAME && opcode != KV_CALL_MOVE &&
-        opcode != KV_CALL_TOGETHER && !makes_room)
+    if (bytes > bytes_before + cost->grown && opcode != KV_CALL_TOGETHER && !makes_room)
         ck_abort_msg("opcode %d: the store grows by more than %" PRIu64, opcode, cost->grown);
     if (longest > longest_before && longest > cost->longest)
         ck_abort_msg("opcode %d: a value is longer than %" PRIu32, opcode, cost->longest);
