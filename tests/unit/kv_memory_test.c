@@ -8,6 +8,7 @@
 #include <string.h>
 
 #include "kv/call.h"
+#include "kv/draft.h"
 #include "tests/unit/kv_call_text.h"
 #include "tests/unit/kv_counting_allocator.h"
 
@@ -234,6 +235,35 @@ START_TEST(many_sorted_sets_that_are_cut_at_once_are_all_swept)
 }
 END_TEST
 
+/* Nothing sweeps a draft, so notes of its sets would pile up. */
+START_TEST(a_draft_keeps_nothing_of_the_sorted_sets_that_it_has_cut)
+{
+    enum { SETS = 300, ROUNDS = 20 };
+    const struct kv_allocator allocator = counting_allocator(&counting);
+    struct kv_draft *draft = kv_draft_new(&allocator, hash_key);
+    uint8_t bytes[CALL_TEXT_SIZE_MAX];
+    uint64_t after_first = 0;
+    struct kv_call call;
+    char text[64];
+
+    add(KV_CALL_ZADD, "z", 3000, 8);
+    for (int i = 0; i < SETS; i++)
+        run("COPY z z%d", i);
+    for (int i = 0; i < ROUNDS * SETS; i++) {
+        (void)snprintf(text, sizeof text, "ZREMRANGE z%d '' '' ; 600 -1", i % SETS);
+        ck_assert(kv_call_decode(bytes, call_from_text(text, bytes), &call));
+        kv_draft_begin(draft, kv, 1);
+        kv_draft_call(draft, &call, NULL);
+        kv_draft_end(draft);
+        finish_background_work();
+        if (i == SETS)
+            after_first = counting.bytes;
+    }
+    ck_assert_uint_le(counting.bytes, after_first + 16384);
+    kv_draft_free(draft);
+}
+END_TEST
+
 /* Another list stays, which has the highest ids of pages. */
 START_TEST(the_table_of_pages_shrinks)
 {
@@ -260,6 +290,7 @@ int main(void)
     tcase_add_loop_test(tc, a_copy_costs_what_its_source_is_by_then, 0, LENGTH_OF(detours));
     tcase_add_loop_test(tc, a_stored_sorted_set_costs_what_it_takes, 0, LENGTH_OF(sorted_stores));
     tcase_add_test(tc, a_longer_name_takes_from_the_reserve);
+    tcase_add_test(tc, a_draft_keeps_nothing_of_the_sorted_sets_that_it_has_cut);
     tcase_add_test(tc, many_sorted_sets_that_are_cut_at_once_are_all_swept);
     tcase_add_test(tc, the_table_of_pages_shrinks);
 
