@@ -2241,6 +2241,20 @@ START_TEST(a_connection_is_not_closed_within_a_pipeline)
 }
 END_TEST
 
+/* A library that connects again by itself would run the rest unguarded. */
+START_TEST(a_connection_is_not_closed_within_a_transaction)
+{
+    begin_pipeline("watch a\r\n");
+    refuse_first(REPLY_UNAVAILABLE);
+    look(3);
+    expect_talk(&world, &peer, "multi\r\nset a b\r\n", "+OK\r\n+QUEUED\r\n");
+    look(3);
+    expect_talk(&world, &peer, "exec\r\n", "*-1\r\n");
+    look(1);
+    await_end(&world, &peer);
+}
+END_TEST
+
 START_TEST(a_client_that_never_pauses_is_closed_too)
 {
     begin_pipeline("get a\r\necho");
@@ -3500,6 +3514,7 @@ int main(void)
     tcase_add_loop_test(tcase, no_write_follows_an_error_that_invites_a_retry, 0,
                         sizeof refused_pipelines / sizeof refused_pipelines[0]);
     tcase_add_test(tcase, a_connection_is_not_closed_within_a_pipeline);
+    tcase_add_test(tcase, a_connection_is_not_closed_within_a_transaction);
     tcase_add_test(tcase, a_client_that_never_pauses_is_closed_too);
     tcase_add_test(tcase, who_was_refused_nothing_stays_if_a_leader_is_back);
     tcase_add_test(tcase, a_wrong_password_is_answered_late);

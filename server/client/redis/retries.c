@@ -15,6 +15,11 @@ static bool has_answered_all(const struct client *client)
            client->output.size == 0;
 }
 
+static bool is_in_transaction(const struct session *session)
+{
+    return session->is_in_multi || session->watched.count > 0 || session->is_watch_refused;
+}
+
 static void look_later(struct client *client, uint32_t looks)
 {
     struct retries *retries = &client->session->retries;
@@ -36,14 +41,15 @@ static void look(struct client *client)
 {
     struct retries *retries = &client->session->retries;
     const bool is_leaderless = client->clients->why_leaderless != NULL;
+    const bool is_busy =
+        !has_answered_all(client) || client->is_readable || is_in_transaction(client->session);
 
     list_remove(&retries->in_leaving);
     if (client->is_ending || (!retries->is_refusing && !is_leaderless))
         return;
     if (retries->until_write > 0) {
         look_later(client, 0);
-    } else if ((!has_answered_all(client) || client->is_readable) &&
-               retries->looks < RETRIES_LOOKS_MAX) {
+    } else if (is_busy && retries->looks < RETRIES_LOOKS_MAX) {
         look_later(client, retries->looks + 1);
     } else {
         client_note_once(client, "client connection ended",

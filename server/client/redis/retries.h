@@ -19,7 +19,8 @@
  *     something: otherwise clients that have no other node would connect without end.
  *   - A connection is closed between two pipelines, since a write with a reply may be repeated
  *     otherwise. The protocol does not show where one ends. It is taken to have ended when all that
- *     has arrived is answered, RETRIES_LOOK_NS or more after the last write was.
+ *     has arrived is answered, RETRIES_LOOK_NS or more after the last write was. Nor is it closed
+ *     between WATCH or MULTI and EXEC: a library that connects again would run the rest unguarded.
  *   - A blocking pop that is refused for lack of a leader, or whose outcome is unknown, gets no error:
  *     the connection is closed, as when a Redis dies. To repeat it does no harm, since an element that
  *     was taken for it is put back. But not after a write in the same pipeline.
