@@ -284,6 +284,8 @@ static bool disturb_links(struct world *world, enum fault fault, int slot)
     uint64_t lasts_ms = random_between(random, 50, 8000);
     if (fault == FAULT_ISOLATE && random_chance(random, 200))
         lasts_ms *= 3;
+    if (fault == FAULT_ISOLATE && world->plan->isolates_leaders)
+        lasts_ms = random_between(random, election_ns, 2 * election_ns) / MS_NS;
     return disturb_for(world, &disturbance, lasts_ms * MS_NS);
 }
 
@@ -735,7 +737,8 @@ static void fault_event(void *owner, uint64_t argument)
 
     if (world->faults_stopped)
         return;
-    enum struck role = draw_role(random, fault);
+    const bool is_aimed = fault == FAULT_ISOLATE && world->plan->isolates_leaders;
+    enum struck role = is_aimed ? STRUCK_LEADER : draw_role(random, fault);
     int slot = find_role(world, random, role, fault);
     if (slot >= 0) {
         (void)faults_strike(world, fault, slot);

@@ -524,6 +524,7 @@ static void draw_idlers(struct plan *plan, struct random *random)
         plan->node_count < 3 || plan->faults == 0 || is_slow(plan) || one_in(random, 4))
         return;
     const enum fault fault = often[random_below(random, sizeof often / sizeof often[0])];
+    plan->isolates_leaders = fault == FAULT_ISOLATE;
     if (fault != FAULT_ISOLATE) /* they would take what a former leader is to be asked for */
         workload->idlers = 2 * plan->node_count;
     limits->clients += (uint32_t)workload->idlers;

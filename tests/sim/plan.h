@@ -99,6 +99,7 @@ struct plan {
     uint32_t faults;              /* bits of the classes that come */
     uint64_t gap_ns[FAULT_COUNT]; /* between two of the class, on average */
     bool begins_with_faults;      /* they come with the nodes, and the first leader dies at once */
+    bool isolates_leaders;        /* FAULT_ISOLATE strikes them alone, for about one election */
     bool settings_differ;         /* of nodes, and from start to start */
     bool is_calm;                 /* no faults at all: the rules for calm clusters hold */
     bool is_slow; /* the disks of a majority are slow all the time, and nothing else fails */

@@ -22,7 +22,8 @@
 #define EXEC_PER_MILLE 200          /* of what does not wait */
 #define LATE_PER_MILLE 700          /* of the EXECs: up to so long after the rest */
 #define EXEC_NS_MAX UINT64_C(300000000)
-#define MANY 40 /* elements that nobody has got: fewer are brought then */
+#define OWN_LIST_PER_MILLE 750 /* of the chases */
+#define MANY 40                /* elements that nobody has got: fewer are brought then */
 #define MS_NS UINT64_C(1000000)
 
 /* What becomes of elements that an answer would have had. */
@@ -68,6 +69,7 @@ struct workers {
     uint64_t changes;   /* of users */
     int leader, former; /* as chase() has last seen them; -1: none */
     enum chase chase;
+    uint64_t own_lists; /* how many chase() has made */
     bool is_stopped;
 };
 
@@ -95,9 +97,10 @@ static bool idles(const struct worker *worker)
 
 static void wake_later(struct worker *worker, bool has_failed)
 {
-    uint64_t most = chases(worker) ? CHASE_NS_MAX
-                    : has_failed   ? BACKOFF_NS_MAX
-                                   : worker->all->options.workload->think_ns_max;
+    uint64_t most = chases(worker)
+                        ? (worker->all->chase == CHASE_NONE ? CHASE_NS_MAX : HURRY_NS_MAX)
+                    : has_failed ? BACKOFF_NS_MAX
+                                 : worker->all->options.workload->think_ns_max;
 
     schedule(worker, EVENT_WAKE, random_between(&worker->random, 1000, most));
 }
@@ -143,6 +146,8 @@ static void end_asked(struct worker *worker, enum exec_end end)
         oracle_user_change_ended(options->oracle, worker->change, end);
     if (worker->change != 0 && end == EXEC_DONE)
         hurry(worker);
+    if (worker->pushed_to == LACK_OWN && worker->all->chase == CHASE_TO_FORMER && end != EXEC_DONE)
+        worker->all->chase = CHASE_NONE;
     worker->has_left = false;
     worker->answers_left = 0;
     worker->count = 0;
@@ -466,6 +471,15 @@ static void idle(struct worker *worker)
 
 /* -- After an election --------------------------------------------------------------------------- */
 
+/* Pushes to a new list, from which no other worker takes; or pops from it. */
+static void use_own_list(struct worker *worker, const char *command, const char *last)
+{
+    char text[TALKER_OUT_SIZE];
+
+    snprintf(text, sizeof text, "%s own%" PRIu64 " %s\r\n", command, worker->all->own_lists, last);
+    ask(worker, 1, text, 0);
+}
+
 /* One worker brings an element by each new leader, and at once asks the former one for it, which
  * may think that it still leads. */
 static void chase(struct worker *worker)
@@ -492,9 +506,20 @@ static void chase(struct worker *worker)
         connect_to(worker, all->chase == CHASE_TO_LEADER ? all->leader : all->former, false);
         break;
     case CHASE_PUSH:
-        push(worker);
+        if (random_chance(&worker->random, OWN_LIST_PER_MILLE)) {
+            all->own_lists++;
+            worker->pushed_to = LACK_OWN;
+            use_own_list(worker, "RPUSH", "x");
+        } else {
+            push(worker);
+        }
         break;
     case CHASE_TAKE:
+        if (worker->pushed_to == LACK_OWN) {
+            use_own_list(worker, "BLPOP", "0.001");
+            worker->lacks = LACK_OWN;
+            break;
+        }
         do
             way = draw_way(worker);
         while (!waits(way) || (way->lacks & worker->pushed_to) == 0);

@@ -232,6 +232,7 @@ enum lack {
     LACK_LOG1 = 1 << 7,
     LACK_GROUP0 = 1 << 8,
     LACK_GROUP1 = 1 << 9,
+    LACK_OWN = 1 << 10, /* never true: an element that only its own client asks for */
 };
 /* Whether all of `lacks` were true together, at some moment since oracle_lacks_now() returned `since` (S37). */
 uint64_t oracle_lacks_now(const struct oracle *oracle);
