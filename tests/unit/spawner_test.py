@@ -43,7 +43,7 @@ socket.socket(socket.AF_UNIX, socket.SOCK_DGRAM).sendto(report.encode(), os.envi
 while True:
     signal.pause()' $3
 """
-KILL_FIRST = "--trouble=2399"
+KILL_FIRST = "--trouble=162"
 
 
 class Output:
