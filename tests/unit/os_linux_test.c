@@ -200,6 +200,7 @@ static void wait_for_cut(bool is_spawned, int ready_fd)
     int taken = 0;
     while (taken == 0 && poll(&ready, 1, 10000) == 1)
         taken = os_signal_take(os, fd, &ms);
+    os_linux_free(os);
     _exit(taken == OS_CUT_OFF && ms == 300 ? 0 : taken == SIGTERM ? 1 : 2);
 }
 
@@ -242,8 +243,10 @@ END_TEST
 static void stop_as_node(int fd)
 {
     set_spawner(getppid());
-    (void)os_signal_create(os_linux_new());
+    struct os *os = os_linux_new();
+    (void)os_signal_create(os);
     raise(SIGSTOP);
+    os_linux_free(os);
     (void)!write(fd, "", 1);
     _exit(0);
 }
