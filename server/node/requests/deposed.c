@@ -55,13 +55,14 @@ static void put(struct haul *haul, const struct request *request)
 }
 
 /* A client that looks for the leader by itself is told at once that a read is refused, unless the read
- * follows a write: in the same batch, or in one before it. */
+ * follows a pending write: in the same batch, or in one before it. So do all later reads of its
+ * connection, and none is refused before an earlier one is answered. */
 static bool is_kept(const struct node *node, const struct op *op, const struct commands *commands)
 {
     return op->client != NULL && !client_is_stream(op->client) &&
            (op->type == REQUEST_CALL || op->type == REQUEST_SCRIPT) &&
-           (node_serves(node, op->client) || op->is_write || op->after != 0 ||
-            commands->bytes != NULL);
+           (node_serves(node, op->client) || op->is_write ||
+            op->after >= node->waiting.batch_first || commands->bytes != NULL);
 }
 
 /* Adds the bytes of the request. */
