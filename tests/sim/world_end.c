@@ -4,6 +4,7 @@
 #include <inttypes.h>
 #include <stdio.h>
 
+#include "raft/disks.h"
 #include "server/storage/storage.h"
 #include "tests/sim/world_state.h"
 
@@ -383,6 +384,9 @@ uint64_t world_election_ns(const struct world *world)
         bound += LATE_ELECTIONS * election;
     if ((plan->faults >> FAULT_SLOW_MAJORITY & 1) != 0)
         bound += SLOW_ELECTIONS * election;
+    /* After hanging disks, a deaf leader is patient with its followers, and then they with it. */
+    if ((plan->faults >> FAULT_DISK_STALL & 1) != 0)
+        bound += 2 * election * RAFT_PATIENCE_ELECTIONS;
     if ((plan->faults >> FAULT_THIN & 1) != 0) /* what is on its way still takes its time */
         bound += 2 * plan->window_max * S_NS / THIN_BYTES_MIN;
     return bound + 40 * plan->config.heartbeat_ms * MS_NS + 4 * S_NS;
