@@ -6,7 +6,7 @@ system_tests = ['admin', 'admin_access', 'backup', 'certificates', 'churn', 'cli
   'members', 'messages', 'moved', 'names', 'network', 'operator', 'outcome', 'password', 'pipeline', 'process',
   'recover', 'redirect', 'redis', 'redis_clients', 'refused', 'released', 'repair', 'restored', 'scripts',
   'secrets', 'secure',
-  'session', 'signals', 'snapshot',
+  'session', 'signals', 'sizes', 'snapshot',
   'spawner', 'status', 'strangers', 'sync', 'thin_link', 'tls', 'tls_policy', 'trouble', 'users',
   'waits', 'watch']
 run_alone = ['clients', 'failover', 'idle', 'large', 'lease', 'limits', 'outcome', 'pipeline', 'sync']
