@@ -615,7 +615,7 @@ static bool arguments_fit(const struct opcode *opcode, const struct kv_call *cal
     size_t offset = 0;
     uint32_t i = 0;
 
-    if (call->count > KV_CALL_ARGUMENTS_MAX || grouped > call->count ||
+    if (kv_call_size(call) > KV_CALL_SIZE_MAX || grouped > call->count ||
         grouped % opcode->group != 0 || grouped / opcode->group < opcode->groups_min ||
         grouped / opcode->group > opcode->groups_max)
         return false;
@@ -717,8 +717,7 @@ bool kv_call_parse(const uint8_t *bytes, size_t size, struct kv_call *call)
     size_t offset = 0;
     uint32_t count = 0;
 
-    if (!job_parse(bytes, size, call) || call->database >= KV_DATABASES ||
-        call->count > KV_CALL_ARGUMENTS_MAX)
+    if (!job_parse(bytes, size, call) || call->database >= KV_DATABASES)
         return false;
     while (kv_call_next(call, &offset, &argument))
         count++;

@@ -14,13 +14,12 @@
  *                 given another expiry
  *     8      8    first number, signed; 0 if the opcode does not use it
  *     16     8    second number, the same
- *     24     4    number of arguments, those of calls within it included: at most
- *                 KV_CALL_ARGUMENTS_MAX
+ *     24     4    number of arguments
  *     28     4    number of the database: 0 to KV_DATABASES - 1
  *     32     …    the arguments, one after the other: 4 bytes of size, then the bytes
  *
- * Numbers are little-endian. Everything that can be checked without the store is checked before a
- * call enters the log: the number of arguments, and the range of options and numbers.
+ * Numbers are little-endian. A call has up to KV_CALL_SIZE_MAX bytes. Everything that can be checked
+ * without the store is checked before a call enters the log: its arguments, options and numbers.
  * kv_call_is_proper() is that check, and each node makes it for every call that it adds to its log.
  *
  * Every change gives a key a new version, also a change of its expiry only. Dead keys count as
@@ -43,8 +42,7 @@
 #include "kv/kv.h"
 
 #define KV_CALL_HEADER_SIZE 32
-/* A call is carried out in one step. Deleting this many keys takes up to 0.1 s if none is in a
- * cache. */
+/* Below feature level 5, a call has at most this many kv_call_words(), and KV_VALUE_SIZE_MAX bytes. */
 #define KV_CALL_ARGUMENTS_MAX 65536u
 
 /* The calls, as "arguments; numbers; options -> answer":
@@ -607,6 +605,8 @@ bool kv_call_parse(const uint8_t *bytes, size_t size, struct kv_call *call);
 /* Whether this program knows the opcode, and arguments, numbers and options are valid for it. Calls
  * within the call are checked too. */
 bool kv_call_is_proper(const struct kv_call *call);
+/* The number of arguments of a valid call, those of calls within it included. */
+uint32_t kv_call_words(const struct kv_call *call);
 /* Whether argument `i` of a valid call is a key. */
 bool kv_call_has_key_at(const struct kv_call *call, uint32_t i);
 /* Whether the call can change the store. For KV_CALL_TOGETHER: whether one of its calls can. */

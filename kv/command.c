@@ -11,7 +11,7 @@
 /* Whether the type is known, its unused fields are 0, and the value is not too long. */
 static bool is_proper(const struct kv_command *command)
 {
-    if (command->value_size > KV_VALUE_SIZE_MAX)
+    if (command->value_size > (command->type == KV_CALL ? KV_CALL_SIZE_MAX : KV_VALUE_SIZE_MAX))
         return false;
     switch (command->type) {
     case KV_SET:

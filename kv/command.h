@@ -22,6 +22,7 @@
 #define KV_COMMAND_IDENTITY_SIZE 16
 #define KV_KEY_SIZE_MAX UINT16_MAX
 #define KV_VALUE_SIZE_MAX (64u << 20)
+#define KV_CALL_SIZE_MAX (256u << 20) /* the value of a KV_CALL */
 #define KV_DATABASES 16 /* of a store; calls name one of them */
 /* One more, for users (kv/users.h), which no call names. */
 #define KV_USERS KV_DATABASES
@@ -70,6 +71,6 @@ size_t kv_command_encode_front(const struct kv_command *command, uint8_t *bytes)
 
 /* Reads one command from the start of `bytes`. Returns its size, or 0 if there is no valid command:
  * if it is incomplete, has an unknown type or flag, sets a field that its type must leave 0, has a
- * value longer than KV_VALUE_SIZE_MAX, or is a KV_CALL whose value is not a valid call that this
- * program knows (kv/call.h). */
+ * value longer than KV_VALUE_SIZE_MAX (a KV_CALL: than KV_CALL_SIZE_MAX), or is a KV_CALL whose value
+ * is not a valid call that this program knows (kv/call.h). */
 size_t kv_command_decode(const uint8_t *bytes, size_t size, struct kv_command *command);

@@ -353,8 +353,8 @@ bool job_put(struct kv *kv, struct opened *opened, const struct element *element
 void job_put_there(struct kv *kv, struct opened *opened, const struct lookup *lookup,
                    const struct element *element);
 void job_end_change(struct kv *kv, struct opened *opened);
-/* With what one call adds, a collection still has a count of 32 bits. */
-#define JOB_ELEMENTS_MAX (UINT32_MAX - KV_CALL_ARGUMENTS_MAX)
+/* With what one call adds, a collection still has a count of 32 bits: an argument takes 4 bytes. */
+#define JOB_ELEMENTS_MAX (UINT32_MAX - KV_CALL_SIZE_MAX / 4)
 bool job_is_full(const struct kv_item *item);
 /* Gives the key this collection and no expiry, whatever it had. Takes over the collection. */
 void job_write_collection(struct kv *kv, const struct kv_argument *key,

@@ -31,7 +31,6 @@ bool job_together_is_proper(const struct kv_call *call)
     struct kv_argument argument;
     struct kv_call inner;
     size_t offset = 0;
-    uint64_t arguments = call->count;
 
     if (call->numbers[0] > call->count / 2)
         return false;
@@ -39,12 +38,10 @@ bool job_together_is_proper(const struct kv_call *call)
         if (!kv_call_next(call, &offset, &argument) || argument.size > KV_KEY_SIZE_MAX ||
             !kv_call_next(call, &offset, &argument) || !is_watched_version(&argument))
             return false;
-    while (kv_call_next(call, &offset, &argument)) {
+    while (kv_call_next(call, &offset, &argument))
         if (!decode_inner(&argument, &inner))
             return false;
-        arguments += inner.count;
-    }
-    return arguments <= KV_CALL_ARGUMENTS_MAX;
+    return true;
 }
 
 /* -- The calls within it ----------------------------------------------------------------------- */
@@ -76,6 +73,20 @@ bool job_together_next(const struct kv_call *call, size_t *offset, struct kv_cal
 {
     struct kv_argument argument;
     return kv_call_next(call, offset, &argument) && job_parse(argument.bytes, argument.size, inner);
+}
+
+uint32_t kv_call_words(const struct kv_call *call)
+{
+    uint32_t words = call->count;
+    struct kv_call inner;
+    size_t offset;
+
+    if (call->opcode != KV_CALL_TOGETHER)
+        return words;
+    job_together_start(call, &offset);
+    while (job_together_next(call, &offset, &inner))
+        words += inner.count;
+    return words;
 }
 
 bool job_together_changes(const struct kv_call *call)

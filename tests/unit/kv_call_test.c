@@ -825,27 +825,22 @@ START_TEST(a_key_is_as_long_as_keys_may_be)
 }
 END_TEST
 
-/* Those of calls within a call count too: all are carried out in one go. */
-START_TEST(a_call_has_a_limit_of_arguments)
+START_TEST(only_its_size_limits_the_arguments_of_a_call)
 {
-    static uint8_t bytes[2 * KV_CALL_HEADER_SIZE + 4 * (KV_CALL_ARGUMENTS_MAX + 2)];
-    struct kv_call call = { .opcode = KV_CALL_DELETE, .arguments = bytes }; /* of empty keys */
-    call.count = KV_CALL_ARGUMENTS_MAX;
-    call.arguments_size = 4 * call.count;
-    ck_assert(kv_call_is_proper(&call));
-    call.count++;
-    call.arguments_size += 4;
-    ck_assert(!kv_call_is_proper(&call));
+    enum { KEYS = 2 * KV_CALL_ARGUMENTS_MAX, SIZE = KV_CALL_HEADER_SIZE + 4 * KEYS };
+    static uint8_t bytes[4 + SIZE];
+    struct kv_call call = { .opcode = KV_CALL_TOGETHER, .count = 1, .arguments = bytes };
 
-    for (uint32_t one_more = 0; one_more < 2; one_more++) {
-        struct kv_call inner = { .opcode = KV_CALL_DELETE };
-        inner.count = KV_CALL_ARGUMENTS_MAX - 1 + one_more;
-        kv_call_encode(&inner, bytes + 4);
-        uint32_t size = KV_CALL_HEADER_SIZE + 4 * inner.count;
-        bytes_store(bytes, 4, size);
-        call = (struct kv_call){ .opcode = KV_CALL_TOGETHER, .count = 1, .arguments = bytes };
-        call.arguments_size = 4 + size;
-        ck_assert(kv_call_is_proper(&call) == (one_more == 0));
+    bytes_store(bytes, 4, SIZE);
+    kv_call_encode(&(struct kv_call){ .opcode = KV_CALL_DELETE, .count = KEYS }, bytes + 4);
+    call.arguments_size = sizeof bytes; /* the keys are empty */
+    ck_assert(kv_call_is_proper(&call));
+    ck_assert_uint_eq(kv_call_words(&call), 1 + KEYS);
+
+    for (uint32_t more = 0; more < 2; more++) {
+        call = (struct kv_call){ .opcode = KV_CALL_SAY };
+        kv_call_add(&call, bytes, KV_CALL_SIZE_MAX - KV_CALL_HEADER_SIZE - 4 + more); /* not read */
+        ck_assert(kv_call_is_proper(&call) == (more == 0));
     }
 }
 END_TEST
@@ -882,7 +877,7 @@ int main(void)
     tcase_add_loop_test(tc, what_an_opcode_may_not_have_is_no_call, 0,
                         (int)(sizeof(improper) / sizeof(improper[0])));
     tcase_add_test(tc, sizes_that_do_not_add_up_are_no_call);
-    tcase_add_test(tc, a_call_has_a_limit_of_arguments);
+    tcase_add_test(tc, only_its_size_limits_the_arguments_of_a_call);
     tcase_add_loop_test(tc, the_first_key_is_known_without_decoding, 0,
                         (int)(sizeof(first_keys) / sizeof(first_keys[0])));
     tcase_add_test(tc, a_key_is_as_long_as_keys_may_be);

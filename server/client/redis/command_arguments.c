@@ -179,6 +179,8 @@ const char *call_make(struct command_scratch *scratch, struct request *request)
     if (error == NULL && kv_command_type_of(&scratch->call) == KV_CALL &&
         !kv_call_is_proper(&scratch->call))
         return "ERR not offered with these arguments"; /* it would stop every node */
+    if (error == NULL && kv_call_words(&scratch->call) > KV_CALL_ARGUMENTS_MAX)
+        return "ERR one command has at most 65536 keys and values: split it";
     return error;
 }
 
