@@ -48,6 +48,10 @@ struct kv_allocator {
     void *(*keep)(void *context, const uint8_t *bytes, size_t size);
     void (*let_go)(void *context, void *keeper);
     size_t kept_bytes_min; /* keep() is not called if key and value are smaller together */
+    /* May be NULL. Called in the middle of long work, after every `breath_steps` steps of it, so that
+     * the caller can send signs of life. It must not use the store. */
+    void (*breathe)(void *context);
+    uint32_t breath_steps;
     void *context;
 };
 /* A minimum for callers that keep log entries: below it, keeping costs more than copying. */

@@ -2,6 +2,15 @@
 
 #include <assert.h>
 
+void memory_breathe(struct memory *memory)
+{
+    const struct kv_allocator *allocator = &memory->allocator;
+
+    memory->steps_left = allocator->breathe == NULL ? INT64_MAX : allocator->breath_steps;
+    if (allocator->breathe != NULL)
+        allocator->breathe(allocator->context);
+}
+
 void *memory_alloc(struct memory *memory, size_t size)
 {
     assert(size > 0);

@@ -12,7 +12,32 @@
 struct memory {
     struct kv_allocator allocator;
     uint64_t bytes;
+    int64_t steps_left; /* until the next breath */
 };
+
+#define MEMORY_STEP_BYTES 1024u
+
+/* Every loop that may be long counts its rounds, so that the caller can breathe
+ * (kv_allocator.breathe). A step is about a microsecond or less, or a KiB that is copied or compared.
+ * No result may depend on the count: it differs between nodes. */
+void memory_breathe(struct memory *memory);
+
+static inline void memory_steps(struct memory *memory, size_t count)
+{
+    memory->steps_left -= (int64_t)count;
+    if (memory->steps_left <= 0)
+        memory_breathe(memory);
+}
+
+static inline void memory_step(struct memory *memory)
+{
+    memory_steps(memory, 1);
+}
+
+static inline void memory_step_bytes(struct memory *memory, size_t size)
+{
+    memory_steps(memory, 1 + size / MEMORY_STEP_BYTES);
+}
 
 /* None of these returns NULL. New memory is not initialized. `size` is at least 1. */
 void *memory_alloc(struct memory *memory, size_t size);

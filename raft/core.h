@@ -64,6 +64,8 @@ raft_handler leader_on_append_reply, leader_on_timeout, leader_on_propose, leade
     leader_on_read, leader_on_peer_reads, leader_on_send, leader_on_persisted, leader_on_peer_lost,
     leader_on_peer_replaced, leader_on_transfer, leader_on_compact, leader_on_change;
 
+raft_handler follower_on_paused, leader_on_paused, leader_on_heard;
+
 raft_handler refuse_vote, never_second_leader;
 
 /* follower.c, for every role but the leader: whether the sender of `request` may have our vote. */

@@ -436,7 +436,7 @@ void follower_on_heard(struct raft *raft, const struct raft_event *event,
                        struct raft_effects *effects)
 {
     (void)effects;
-    if (event->heard.leader != raft->leader || event->heard.term != raft->term)
+    if (event->heard.from != raft->leader || event->heard.term != raft->term)
         return;
     raft->leader_heard_ms = raft->now_ms;
     raft_restart_election_timer(raft);

@@ -205,8 +205,7 @@ static void ignore(struct raft *raft, const struct raft_event *event, struct raf
  *     PEER_LOST       a campaigner has no leader to lose, and sends a lost vote request again at
  *                     the next election timeout
  *     PEER_REPLACED   only a leader tracks what other nodes have acknowledged
- *     HEARD           a candidate follows the leader when its next heartbeat arrives, and a leader
- *                     hears of no other leader in its term
+ *     HEARD           a candidate follows the leader when its next heartbeat arrives
  *     INSTALLED       the snapshot was on its way when we were elected. Our log has what had
  *                     committed by then (§5.4.3), and we have committed everything since ourselves
  */
@@ -228,7 +227,8 @@ static raft_handler *const raft_table[RAFT_EVENT_COUNT][RAFT_ROLE_COUNT] = {
     [RAFT_PEER_LOST]     = { follower_on_peer_lost,   ignore,                      ignore,                  leader_on_peer_lost     },
     [RAFT_PEER_REPLACED] = { ignore,                  ignore,                      ignore,                  leader_on_peer_replaced },
     [RAFT_PEER_DIVERGED] = { on_peer_diverged,        on_peer_diverged,            on_peer_diverged,        on_peer_diverged        },
-    [RAFT_HEARD]         = { follower_on_heard,       ignore,                      ignore,                  ignore                  },
+    [RAFT_HEARD]         = { follower_on_heard,       ignore,                      ignore,                  leader_on_heard         },
+    [RAFT_PAUSED]        = { follower_on_paused,      follower_on_paused,          follower_on_paused,      leader_on_paused        },
     [RAFT_TRANSFER]      = { refuse_as_follower,      refuse_as_follower,          refuse_as_follower,      leader_on_transfer      },
     [RAFT_COMPACT]       = { follower_on_compact,     follower_on_compact,         follower_on_compact,     leader_on_compact       },
     [RAFT_INSTALLED]     = { follower_on_installed,   campaigner_on_installed,     campaigner_on_installed, ignore                  },

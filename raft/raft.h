@@ -135,7 +135,8 @@ enum raft_event_type {
     RAFT_PEER_LOST,     /* the connection to `peer` has closed; what was in flight may be lost */
     RAFT_PEER_REPLACED, /* `peer` has started anew: entries that it acknowledged may be gone */
     RAFT_PEER_DIVERGED, /* whether the log of `peer` has `diverged` from ours */
-    RAFT_HEARD,         /* a part of a large message from a leader has arrived: see `heard` */
+    RAFT_HEARD,         /* a sign of life: part of a leader's large message, or a busy follower */
+    RAFT_PAUSED,        /* the last `pause_ms` went into long work, and not into waiting */
     RAFT_TRANSFER,      /* transfer leadership to `peer`, or to the best one for RAFT_NODE_NONE */
     RAFT_COMPACT,       /* drop the log up to `compact_index`: see there */
     RAFT_INSTALLED,     /* another node's snapshot, up to `installed`, is in place */
@@ -242,9 +243,10 @@ struct raft_event {
             uint64_t term; /* the reader's term when it took its reads */
         } reader;          /* RAFT_PEER_READS */
         struct {
-            uint32_t leader; /* the sender */
-            uint64_t term;   /* and the sender's term */
-        } heard;             /* RAFT_HEARD */
+            uint32_t from;
+            uint64_t term; /* the sender's */
+        } heard;           /* RAFT_HEARD */
+        uint64_t pause_ms; /* RAFT_PAUSED: at most the time since the last event */
     };
 };
 
@@ -511,6 +513,10 @@ enum raft_hindrance raft_hindrance(const struct raft *raft);
 
 /* Whether the leader has a message for `peer` now. False if we do not lead. */
 bool raft_append_due(const struct raft *raft, uint32_t peer);
+
+/* A heartbeat that a leader may send at any moment between two steps, however often: it opens no
+ * read round, asks for no promise, and need not be remembered. */
+struct raft_message raft_busy_heartbeat(const struct raft *raft, const struct raft_peer *peer);
 
 /* Whether `peer` is due entries, and we know where its log and ours differ. Before that, a large
  * entry could be sent in vain. False if we do not lead. */

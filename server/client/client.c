@@ -355,6 +355,17 @@ void clients_turn(struct clients *clients, uint64_t now_ns)
     retries_turn(clients);
 }
 
+void clients_resume(struct clients *clients, uint64_t now_ns, uint64_t pause_ns)
+{
+    struct list_link *unfinished = &clients->unfinished, *stalled = &clients->stalled;
+
+    clients->now_ns = now_ns;
+    for (struct list_link *at = unfinished->next; at != unfinished; at = at->next)
+        CLIENT_OF(at, in_unfinished)->deadline_ns += pause_ns;
+    for (struct list_link *at = stalled->next; at != stalled; at = at->next)
+        CLIENT_OF(at, in_stalled)->stalled_ns += pause_ns;
+}
+
 bool clients_busy(const struct clients *clients)
 {
     return clients_may_accept(clients) || !list_is_empty(&clients->runnable) ||

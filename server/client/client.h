@@ -19,6 +19,7 @@
  * use. */
 #pragma once
 
+#include "server/base/steps.h"
 #include "server/client/password.h"
 #include "server/client/request.h"
 #include "server/client/transport.h"
@@ -77,6 +78,8 @@ struct clients_owner {
     void (*on_unblock)(void *context, struct client *client, enum client_unblock why);
     /* Logs an event: a refused or closed connection, and the reason. */
     void (*on_note)(void *context, const char *message, const char *why);
+    /* Long loops call steps_add(&clients->owner.steps). */
+    struct steps steps;
 };
 
 struct clients_limits {
@@ -191,6 +194,8 @@ void clients_turn(struct clients *clients, uint64_t now_ns);
 /* Call it last in each turn. Makes one vectored write for each connection with unsent replies. If
  * there are many, the next turn continues. */
 void clients_flush(struct clients *clients);
+/* After long work, which does not count against clients that are slow to send or read. */
+void clients_resume(struct clients *clients, uint64_t now_ns, uint64_t pause_ns);
 /* Whether there is work that does not depend on an event: the next turn must not block. */
 bool clients_busy(const struct clients *clients);
 /* When the next time-out of a connection is due; 0: none. */

@@ -52,6 +52,7 @@ void node_flush(struct node *node)
             return;
         }
         node->disk.flushed_seq = node->disk.write_seq;
+        node_resume(node);
         if (blocks)
             node->now_ns = os_now_ns(node->os); /* so that Raft learns how long the flush took */
     }
@@ -180,7 +181,21 @@ uint64_t node_flushing_ms(const struct node *node)
 {
     uint64_t since_ns = storage_flushing_since_ns(node->storage);
 
+    if (since_ns == node->disk.flush_ns)
+        since_ns += node->disk.paused_ns;
     return since_ns == 0 || since_ns > node->now_ns ? 0 : node_lasted_ms(node, since_ns);
+}
+
+void node_disk_resume(struct node *node, uint64_t pause_ns)
+{
+    struct node_disk *disk = &node->disk;
+    const uint64_t since_ns = storage_flushing_since_ns(node->storage);
+
+    if (since_ns != disk->flush_ns)
+        disk->paused_ns = 0;
+    disk->flush_ns = since_ns;
+    if (since_ns != 0)
+        disk->paused_ns += pause_ns;
 }
 
 /* How long the current or last flush takes. (raft->disk_ms only falls with the fast writes that
@@ -278,7 +293,8 @@ void node_watch_commits(struct node *node)
         node->commits.are_stalled = false;
         node->commits.index = raft->commit_index;
         node->commits.moved_ns = node->now_ns;
-    } else if (!node->commits.are_stalled && node->now_ns - node->commits.moved_ns >= limit_ns) {
+    } else if (!node->commits.are_stalled &&
+               node->now_ns - node_calm_since_ns(node, node->commits.moved_ns) >= limit_ns) {
         logger_write(&node->logger, LOGGER_ERROR, "commits stalled",
                      "commit_index=%" PRIu64 " last_index=%" PRIu64
                      " hint=\"the disks of a majority are full or not responding\"",

@@ -42,6 +42,7 @@ struct node_disk {
     uint64_t space_next_ns; /* when to check again */
     uint64_t slow_since_ns, full_since_ns; /* when that was first logged */
     uint64_t slow_ns;                      /* when the disk was last slow */
+    uint64_t flush_ns, paused_ns;          /* long work has taken so long since that flush began */
     uint32_t pace_ms;                      /* raft->disk_ms in the last turn */
     uint32_t refused_bytes;    /* size of the last entry that did not fit; 0: the last one did */
     uint64_t full_ns;          /* since when we have led with a full disk */
@@ -70,6 +71,8 @@ void node_flush(struct node *node);
 void node_on_flushed(void *owner, uint32_t events);
 /* How long the oldest flush of the log that has not returned has taken; 0: there is none. */
 uint64_t node_flushing_ms(const struct node *node);
+/* After long work: a flush may have returned long ago. */
+void node_disk_resume(struct node *node, uint64_t pause_ns);
 /* Whether the log has room for the largest entry that we could make, and for the last one that did
  * not fit. */
 bool node_has_room(const struct node *node);

@@ -1,5 +1,6 @@
 node_lib = static_library('node',
-  'apply.c', 'clock.c', 'disk.c', 'effects.c', 'latency.c', 'load_state.c', 'memory.c', 'messages.c',
+  'apply.c', 'breath.c', 'clock.c', 'disk.c', 'effects.c', 'latency.c', 'load_state.c', 'memory.c',
+  'messages.c',
   'encryption.c', 'offline.c', 'ports.c', 'promise.c', 'reload.c', 'rules.c', 'start.c', 'survivor.c', 'text.c',
   'troubles.c', 'turn.c',
   include_directories: root_inc)

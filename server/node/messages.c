@@ -97,6 +97,7 @@ bool node_on_message(void *context, const struct raft_message *message, const st
     struct raft_event event = { .type = message->type, .message = message };
     struct raft_message stripped;
 
+    node_resume(node); /* it may have arrived during long work, and tell the time */
     if (node->phase == NODE_FAILED || !node_accepts_message(node, message))
         return true;
     if (message->type == RAFT_VOTE_REPLY && node->raft.role == RAFT_CANDIDATE &&
@@ -437,15 +438,36 @@ static void tell_commit(struct node *node)
     node_step(node, &event, NULL);
 }
 
+static bool is_served(struct node *node, const struct raft_peer *peer)
+{
+    return peers_is_up(node->peers, peer->id) && node_has_reported(node, peer->id) &&
+           !peer->diverged;
+}
+
+/* A breath would take some of the room that an append was made for. */
 void node_send(struct node *node)
 {
+    const bool may_breathe = node->breath.is_allowed;
+
+    node->breath.is_allowed = false;
     node_report_vote(node);
     tell_commit(node);
     for (int i = 0; i < node->raft.peer_count && node->raft.role == RAFT_LEADER; i++) {
         const struct raft_peer *peer = &node->raft.peers[i];
-        if (peers_is_up(node->peers, peer->id) && node_has_reported(node, peer->id) &&
-            !peer->diverged)
+        if (is_served(node, peer))
             send_to_peer(node, peer);
     }
     peers_flush(node->peers);
+    node->breath.is_allowed = may_breathe;
+}
+
+void node_send_heartbeats(struct node *node)
+{
+    for (int i = 0; i < node->raft.peer_count && node->raft.role == RAFT_LEADER; i++) {
+        const struct raft_peer *peer = &node->raft.peers[i];
+        if (!is_served(node, peer) || node_has_diverged(node, peer->id))
+            continue;
+        const struct raft_message heartbeat = raft_busy_heartbeat(&node->raft, peer);
+        peers_send(node->peers, &heartbeat, NULL);
+    }
 }

@@ -57,6 +57,7 @@ struct node_known {
     struct node_pieces pieces;
     struct peer_summary summary; /* the newest summary from this node */
     uint64_t summary_ns;         /* when it came; 0: none has come on this connection */
+    uint64_t busy_ns;            /* when one with PEER_IS_BUSY last came; 0: never */
     uint64_t asked_audience;     /* the question that it has not answered; 0: none */
     uint64_t lost_ns;            /* when the connection was lost; 0: it is up, or there was none */
     struct node_outgoing outgoing;
@@ -77,3 +78,5 @@ void node_send_message(struct node *node, const struct raft_message *message);
 /* Sends everything that the followers should get, as far as their connections have room, with one
  * write for each connection. */
 void node_send(struct node *node);
+/* For a breath: queues a heartbeat for each follower. */
+void node_send_heartbeats(struct node *node);

@@ -23,8 +23,9 @@ struct node_options {
     uint16_t join_port;    /* the port at which that member listens for other nodes */
     /* the backup to begin with; NULL: none. Not together with join_host */
     const char *restore_file;
-    const char *folder; /* the working directory; NULL: unknown */
-    bool is_spawned;    /* server-spawner restarts the process when it ends */
+    const char *folder;    /* the working directory; NULL: unknown */
+    bool is_spawned;       /* server-spawner restarts the process when it ends */
+    uint32_t breath_steps; /* steps of work between two looks at the clock; 0: NODE_BREATH_STEPS */
 };
 
 /* Opens the ports, loads the data directory and starts to listen. `config` is borrowed while the

@@ -117,7 +117,8 @@ static int start_clients(struct node *node, struct error *error)
                                    .value_size = node_value_size,
                                    .add_audience = node_add_audience,
                                    .on_unblock = node_on_unblock,
-                                   .on_note = on_client_note };
+                                   .on_note = on_client_note,
+                                   .steps = node->steps };
     int code = 0;
 
     if (limits.passwords != NULL &&
@@ -268,6 +269,7 @@ struct node *node_new(struct os *os, const struct config *config, uint32_t id,
 
     if (options != NULL)
         node->options = *options;
+    node_breath_init(node);
     node_service_begin(node);
 
     *exit_code = start(node, error);

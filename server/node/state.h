@@ -7,11 +7,13 @@
 #include "raft/raft.h"
 #include "server/base/durations.h"
 #include "server/base/logger.h"
+#include "server/base/steps.h"
 #include "server/client/client.h"
 #include "server/config/config.h"
 #include "server/entry.h"
 #include "server/listener.h"
 #include "server/members.h"
+#include "server/node/breath.h"
 #include "server/node/clock.h"
 #include "server/node/disk.h"
 #include "server/node/encryption.h"
@@ -74,7 +76,10 @@ struct node {
     struct error *failure; /* receives the reason for NODE_FAILED; NULL: it is logged */
     uint64_t phase_deadline_ns;
     uint64_t started_ns;
-    uint64_t now_ns; /* the monotonic clock, read once a turn */
+    uint64_t now_ns;  /* the monotonic clock, read once a turn, and after long work */
+    uint64_t busy_ns; /* when this node or another one was last in long work; 0: never */
+    struct steps steps;
+    struct node_breath breath;
 
     struct raft raft;
     struct raft_effects effects;

@@ -187,6 +187,7 @@ static void read_clients(struct node *node, bool has_applied_much)
     node_scripts_turn(node);
     node_retry_held_writes(node);
     node_retry_streams(node);
+    node_resume(node);
     node->leaves_clients = has_applied_much && may_wait;
     if (!node->leaves_clients)
         clients_turn(node->clients, node->now_ns);
@@ -256,25 +257,36 @@ static void work_in_background(struct node *node)
 }
 
 /* Two orders matter for safety: the proposal comes after the turn's reads and writes were
- * collected, and reads are released before later entries are applied. */
+ * collected, and reads are released before later entries are applied.
+ *
+ * Any step may hold long work. The next one must know the time, or it would give keys too little of
+ * it, and take other nodes for silent. */
 bool node_turn(struct node *node)
 {
     wait_for_events(node);
     uint64_t begun_ns = node->now_ns;
 
+    node_breath_begin(node);
     take_flushes(node);
+    node_resume(node);
     read_peers(node);
+    node_resume(node);
     bool has_applied_much = apply_committed(node);
+    node_resume(node);
     read_clients(node, has_applied_much);
+    node_resume(node);
     propose(node);
+    node_resume(node);
     send_and_flush(node);
     if (node->phase == NODE_FAILED)
         return false; /* queued replies may promise something that is not durable */
+    node_resume(node);
     watch(node);
     send_replies(node);
     work_in_background(node);
     if (node->phase != NODE_RUNNING)
         stop_in_order(node);
+    node_resume(node);
     node_watch_loop(node, begun_ns);
     return node->phase != NODE_STOPPED && node->phase != NODE_FAILED;
 }

@@ -355,6 +355,25 @@ void peers_flush(struct peers *peers)
     }
 }
 
+void peers_breathe(struct peers *peers)
+{
+    for (int i = 0; i < peers->slot_end && !peers_are_cut_off(peers); i++) {
+        struct link *link = peers->peers[i].link;
+        if (link == NULL || link->state != LINK_UP || link->broken != 0 || !link_has_output(link))
+            continue;
+        link->write_blocked = false;
+        peers->stats.sent_bytes += link_send(link);
+    }
+}
+
+void peers_resume(struct peers *peers, uint64_t now_ns, uint64_t pause_ns)
+{
+    peers->now_ns = now_ns;
+    for (int i = 0; i < peers->slot_end; i++)
+        if (peers->peers[i].link != NULL)
+            peers->peers[i].link->heard_ns += pause_ns;
+}
+
 bool peers_busy(const struct peers *peers)
 {
     if (peers_are_cut_off(peers))

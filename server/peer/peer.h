@@ -194,6 +194,11 @@ void peers_turn(struct peers *peers, uint64_t now_ns);
 /* At the end of a turn, and again after clients_flush() has added messages: one vectored write for
  * each link with output. */
 void peers_flush(struct peers *peers);
+/* In the middle of long work, also within a callback: writes what is queued. A socket that was full is
+ * tried too, since no event is read meanwhile. */
+void peers_breathe(struct peers *peers);
+/* After long work, which does not count as the silence of others. */
+void peers_resume(struct peers *peers, uint64_t now_ns, uint64_t pause_ns);
 bool peers_busy(const struct peers *peers);
 uint64_t peers_deadline_ns(const struct peers *peers); /* 0: none */
 

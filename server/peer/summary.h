@@ -1,5 +1,6 @@
 /* The state of a node in a few numbers. Each node sends it to the others once a second, so that any
- * of them can show the whole cluster. Nothing else depends on it but how soon events are told. */
+ * of them can show the whole cluster. It also decides how soon events are told, and how
+ * long a busy node is waited for. */
 #pragma once
 
 #include <stdint.h>
@@ -14,7 +15,8 @@ enum {
     PEER_LOOP_IS_LATE = 16,    /* its machine has delayed it for longer than a follower waits */
     PEER_COMMITS_STALLED = 32, /* it leads, and no entry commits */
     PEER_DISK_FILLS_UP = 64,   /* the disk fills up; the node still takes writes */
-    PEER_HEARS_EVENTS = 128    /* or entries of streams: tell it of each commit at once */
+    PEER_HEARS_EVENTS = 128,   /* or entries of streams: tell it of each commit at once */
+    PEER_IS_BUSY = 256         /* in long work: it may answer nothing, and its numbers may be old */
 };
 
 struct peer_summary {

@@ -328,19 +328,21 @@ static void forget_old(struct world *world, uint32_t id)
 }
 
 /* A connection is said to be lost, or its other end to have begun anew, and neither is true; or it has room when
- * nothing is due; or a part of a large append has come, and the rest never will. */
+ * nothing is due; or a part of a large append has come, and the rest never will; or the node was busy. */
 static void spread_rumour(struct world *world, struct cluster_node *node)
 {
     static const enum raft_event_type types[] = { RAFT_PEER_LOST, RAFT_PEER_REPLACED, RAFT_SEND,
-                                                  RAFT_HEARD };
-    struct raft_event event = { .type = types[draw(world, 4)] };
+                                                  RAFT_HEARD, RAFT_PAUSED };
+    struct raft_event event = { .type = types[draw(world, 5)] };
     uint32_t peer = (uint32_t)draw(world, (uint64_t)world->node_count);
     if (peer == node->raft.id)
         return;
     if (event.type == RAFT_SEND)
         event.send.peer = peer;
     else if (event.type == RAFT_HEARD)
-        event.heard.leader = peer, event.heard.term = node->raft.term;
+        event.heard.from = peer, event.heard.term = node->raft.term;
+    else if (event.type == RAFT_PAUSED)
+        event.pause_ms = draw(world, 1 + clock_ms(world, node->raft.id) - node->raft.now_ms);
     else
         event.peer = peer;
     step(world, node, event, NULL);

@@ -62,8 +62,11 @@ void node_watch_loop(struct node *node, uint64_t begun_ns)
     loop->ended_ns = os_now_ns(node->os);
     uint64_t took_ns = loop->ended_ns - begun_ns;
     durations_add(&node->turns, took_ns);
-    if (took_ns + delay_ns >= limit_ns(node))
-        note_late(node, took_ns + delay_ns);
+    node_breath_end(node, loop->ended_ns);
+    /* The other nodes have heard from us in long work. */
+    uint64_t late_ns = delay_ns + (node->breath.told_ns > begun_ns ? node->breath.gap_ns : took_ns);
+    if (late_ns >= limit_ns(node))
+        note_late(node, late_ns);
     else if (loop->late_since_ns != 0 && begun_ns - loop->late_ns >= NODE_QUIET_MS * NODE_NS_PER_MS)
         note_quiet(node);
 }

@@ -130,6 +130,21 @@ void node_service_turn(struct node *node)
     service->next_ns = node->now_ns + service->pace_ns;
 }
 
+void node_service_breathe(struct node *node, uint64_t now_ns)
+{
+    struct node_service *service = &node->service;
+    const bool feeds = service->watchdog_ns != 0 && disk_works(node);
+    char lines[64];
+
+    if (!service->has_manager || now_ns < service->next_ns)
+        return;
+    service->next_ns = now_ns + service->pace_ns;
+    snprintf(lines, sizeof lines, "%s%s", service->is_started ? "" : PATIENCE,
+             feeds ? "WATCHDOG=1\n" : "");
+    if (lines[0] != '\0')
+        (void)os_notify(node->os, lines); /* an error does no harm: the next message repeats it */
+}
+
 uint64_t node_service_deadline_ns(const struct node *node)
 {
     return node->service.has_manager && node->phase == NODE_RUNNING ? node->service.next_ns : 0;

@@ -5,7 +5,7 @@
  *                each node has caught up, and the first nodes of a cluster are not ended for
  *                waiting for the rest.
  *     STATUS     role, term and lag; or why there is no leader, and what to do
- *     WATCHDOG   the loop works, and no flush has taken longer than NODE_FLUSH_LIMIT_MS
+ *     WATCHDOG   the loop works or breathes, and no flush has taken longer than NODE_FLUSH_LIMIT_MS
  *     STOPPING   the node was asked to stop
  *
  * While a long start makes progress, the service manager is asked for more time. */
@@ -33,5 +33,7 @@ void node_service_begin(struct node *node);
 /* Reports the progress of a long start, before the loop runs. `done` and `of` are bytes. */
 void node_service_note_start(struct node *node, const char *what, uint64_t done, uint64_t of);
 void node_service_turn(struct node *node);
+/* In a breath: feeds the watchdog, and asks for more time if the node is still starting. */
+void node_service_breathe(struct node *node, uint64_t now_ns);
 uint64_t node_service_deadline_ns(const struct node *node); /* 0: no deadline */
 void node_service_stop(struct node *node);

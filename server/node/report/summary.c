@@ -2,6 +2,7 @@
 
 #include <stdio.h>
 
+#include "server/node/effects.h"
 #include "server/node/start.h"
 #include "server/node/state.h"
 
@@ -116,14 +117,28 @@ static void keep_beat(struct node *node)
     pulse->beats[pulse->count++ % NODE_PULSES_MAX] = beat;
 }
 
-static void send_summary(struct node *node)
+static void send_to_all(struct node *node, const struct peer_summary *summary)
 {
-    const struct peer_summary summary = node_summary(node);
-
-    node->pulse.sent_marks = summary.marks;
     for (int i = 0; i < NODE_KNOWN_MAX; i++)
         if (node->known[i].is_linked)
-            peers_send_summary(node->peers, node->known[i].id, &summary);
+            peers_send_summary(node->peers, node->known[i].id, summary);
+}
+
+static void send_summary(struct node *node)
+{
+    node->pulse.sent = node_summary(node);
+    send_to_all(node, &node->pulse.sent);
+}
+
+void node_send_busy(struct node *node)
+{
+    struct peer_summary summary = node->pulse.sent;
+
+    summary.term = node->raft.term;
+    summary.leader = node->raft.leader;
+    summary.role = (uint16_t)node->raft.role;
+    summary.marks |= PEER_IS_BUSY;
+    send_to_all(node, &summary);
 }
 
 void node_pulse_turn(struct node *node)
@@ -137,7 +152,7 @@ void node_pulse_turn(struct node *node)
         early_ms = NODE_PULSE_MS / 2;
     uint64_t least_ns = (NODE_PULSE_MS - early_ms) * NODE_NS_PER_MS;
 
-    if ((pulse->sent_marks & PEER_HEARS_EVENTS) == 0 && has_listeners(node))
+    if ((pulse->sent.marks & PEER_HEARS_EVENTS) == 0 && has_listeners(node))
         send_summary(node); /* or the first events would wait for heartbeats */
     if (pulse->at_ns != 0 && ns < least_ns)
         return;
@@ -158,4 +173,11 @@ void node_on_summary(void *context, uint32_t from, const struct peer_summary *su
         return;
     known->summary = *summary;
     known->summary_ns = node->now_ns;
+    if ((summary->marks & PEER_IS_BUSY) == 0)
+        return;
+    node->busy_ns = known->busy_ns = node->now_ns;
+    if (summary->leader == node->raft.id) {
+        struct raft_event event = { .type = RAFT_HEARD, .heard = { from, summary->term } };
+        node_step(node, &event, NULL);
+    }
 }

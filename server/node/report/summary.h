@@ -26,11 +26,13 @@ struct node_pulse {
     struct peer_summary own;
     struct node_beat beats[NODE_PULSES_MAX]; /* a ring; second n is at n % NODE_PULSES_MAX */
     uint64_t count;
-    uint16_t sent_marks; /* of the last summary */
+    struct peer_summary sent; /* the last one */
 };
 
 /* Once a turn: sends a summary, if it is time. */
 void node_pulse_turn(struct node *node);
+/* Queues the last summary again, with PEER_IS_BUSY. Looks at neither store nor clients. */
+void node_send_busy(struct node *node);
 void node_on_summary(void *context, uint32_t from, const struct peer_summary *summary);
 /* The current state of this node, with the rates of the last second. */
 struct peer_summary node_summary(struct node *node);

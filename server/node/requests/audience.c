@@ -19,7 +19,8 @@ static bool is_awaited(const struct node *node)
 {
     for (int i = 0; i < NODE_KNOWN_MAX && node->known[i].is_used; i++)
         if (node->known[i].is_linked && node->known[i].asked_audience == node->audience.number)
-            return node->now_ns < node->audience.until_ns;
+            return node->now_ns - node_calm_since_ns(node, node->audience.asked_ns) <
+                   AUDIENCE_MS_MAX * NODE_NS_PER_MS;
     return false;
 }
 
@@ -31,7 +32,7 @@ static void ask(struct node *node, const struct client_audience *asked)
     *audience = (struct node_audience){
         .number = audience->number + 1,
         .request = asked->request,
-        .until_ns = node->now_ns + AUDIENCE_MS_MAX * NODE_NS_PER_MS,
+        .asked_ns = node->now_ns,
         .count = asked->count,
         .subscribers = make_numbers(asked->count),
     };

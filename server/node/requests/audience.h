@@ -13,10 +13,10 @@
 #define AUDIENCE_MS_MAX 500
 
 struct node_audience {
-    uint64_t number;   /* of the last question */
-    uint64_t request;  /* the client's request that it is for; 0: none is under way */
-    uint64_t until_ns; /* when the answers that are missing no longer count */
-    uint32_t count;    /* channels */
+    uint64_t number;  /* of the last question */
+    uint64_t request; /* the client's request that it is for; 0: none is under way */
+    uint64_t asked_ns;
+    uint32_t count; /* channels */
     uint32_t *subscribers;
 };
 

@@ -211,7 +211,8 @@ static void push(struct node *node, const struct haul *haul, const struct taken 
         return;
     lane->term = taken->pos.term;
     lane->doubted = lane->last;
-    lane->doubt_ends_ns = node->now_ns + patience_ms(node, number) * NODE_NS_PER_MS;
+    lane->doubted_ns = node->now_ns;
+    lane->doubt_ms = patience_ms(node, number);
 }
 
 void node_depose(struct node *node)
@@ -275,6 +276,6 @@ uint64_t node_deposed_deadline_ns(const struct node *node)
 
     for (int i = 0; i < DEPOSED_COUNT; i++)
         if (node_lane_is_doubted(&node->deposed.lanes[i]))
-            sooner(&deadline_ns, node->deposed.lanes[i].doubt_ends_ns);
+            sooner(&deadline_ns, node_doubt_ends_ns(node, &node->deposed.lanes[i]));
     return deadline_ns;
 }

@@ -53,7 +53,7 @@ static bool is_in_vain(const struct node *node, const struct op *op)
 {
     if (node->raft.role == RAFT_LEADER)
         return node->commits.are_stalled || !storage_room(node->storage, ENTRY_HEADER_SIZE, false);
-    return node->now_ns - op->asked_ns >= node_reads_patience_ns(node);
+    return node->now_ns - node_calm_since_ns(node, op->asked_ns) >= node_reads_patience_ns(node);
 }
 
 void node_take_read(struct node *node, struct op_list *ended, const struct op_list *list,

@@ -84,7 +84,8 @@ static void close_stream(struct node *node, struct node_lane *lane, uint64_t tak
         node_on_lost_index(node);
     }
     lane->doubted = taken;
-    lane->doubt_ends_ns = node->now_ns + NODE_DOUBT_MS * NODE_NS_PER_MS;
+    lane->doubted_ns = node->now_ns;
+    lane->doubt_ms = NODE_DOUBT_MS;
     node_settle_lane(node, lane);
 }
 
@@ -329,7 +330,7 @@ static bool has_waited_long(const struct node *node)
 
     if (forward->alone_ns == 0)
         return false;
-    return node->now_ns - forward->alone_ns >= patience_ns(node) ||
+    return node->now_ns >= node_alone_deadline_ns(node) ||
            strcmp(node_membership(node), "removed") == 0;
 }
 
@@ -352,14 +353,16 @@ const char *node_lacks_leader(struct node *node)
 
 uint64_t node_alone_deadline_ns(const struct node *node)
 {
-    return node->forward.alone_ns == 0 ? 0 : node->forward.alone_ns + patience_ns(node);
+    const uint64_t alone_ns = node->forward.alone_ns;
+
+    return alone_ns == 0 ? 0 : node_calm_since_ns(node, alone_ns) + patience_ns(node);
 }
 
 uint64_t node_alone_doubt_ns(const struct node *node)
 {
     const uint64_t alone_ns = node->forward.alone_ns;
 
-    return alone_ns == 0 ? 0 : alone_ns + NODE_DOUBT_MS * NODE_NS_PER_MS;
+    return alone_ns == 0 ? 0 : node_calm_since_ns(node, alone_ns) + NODE_DOUBT_MS * NODE_NS_PER_MS;
 }
 
 enum client_verdict node_forward_request(struct node *node, struct client *client,
@@ -459,7 +462,7 @@ uint64_t node_forward_deadline_ns(const struct node *node)
         if (node_lane_is_empty(lane))
             continue;
         if (node_lane_is_doubted(lane)) {
-            sooner(&deadline_ns, lane->doubt_ends_ns);
+            sooner(&deadline_ns, node_doubt_ends_ns(node, lane));
             continue;
         }
         if (lane->is_open && lane->left_ns != 0)

@@ -60,9 +60,9 @@ struct node_lane {
     uint64_t doubted;  /* below it, the leader of a closed stream may have taken them */
     uint64_t missed;   /* below it, a snapshot may have covered their entries */
     struct buffer kept;
-    uint64_t doubt_ends_ns; /* when those that are still doubted are given up */
-    bool is_asked;          /* the leader was asked for `until` */
-    uint64_t until;         /* it takes none of them after this entry; 0: not known */
+    uint64_t doubted_ns, doubt_ms; /* since when they are doubted, and for how long at most */
+    bool is_asked;                 /* the leader was asked for `until` */
+    uint64_t until;                /* it takes none of them after this entry; 0: not known */
 };
 
 bool node_lane_is_empty(const struct node_lane *lane);

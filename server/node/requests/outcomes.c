@@ -332,9 +332,14 @@ void node_settle_lane(struct node *node, struct node_lane *lane)
         }
         node_lane_drop_gone(lane, lane->doubted);
         lane->doubted = lane->first;
-    } else if (node->now_ns >= lane->doubt_ends_ns) {
+    } else if (node->now_ns >= node_doubt_ends_ns(node, lane)) {
         node_give_up_doubted(node, lane);
     }
+}
+
+uint64_t node_doubt_ends_ns(const struct node *node, const struct node_lane *lane)
+{
+    return node_calm_since_ns(node, lane->doubted_ns) + lane->doubt_ms * NODE_NS_PER_MS;
 }
 
 void node_miss_entries(struct node *node)

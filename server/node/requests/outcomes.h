@@ -59,6 +59,8 @@ bool node_lane_is_decided(const struct node *node, const struct node_lane *lane)
 /* Call it when the stream of the lane was closed, and then once a turn: answers or releases the
  * doubted requests whose outcome is known. */
 void node_settle_lane(struct node *node, struct node_lane *lane);
+/* When those that are still doubted are given up. */
+uint64_t node_doubt_ends_ns(const struct node *node, const struct node_lane *lane);
 /* Answers all doubted requests: what is not known by now is unknown. */
 void node_give_up_doubted(struct node *node, struct node_lane *lane);
 /* Refuses the first request of the lane, which never takes effect. */

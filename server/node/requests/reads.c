@@ -87,7 +87,8 @@ uint64_t node_reads_patience_ns(const struct node *node)
 
 static bool has_waited_long(const struct node *node, const struct node_question *question)
 {
-    return node->now_ns - question->told_ns >= node_reads_patience_ns(node);
+    return node->now_ns - node_calm_since_ns(node, question->told_ns) >=
+           node_reads_patience_ns(node);
 }
 
 bool node_reads_are_late(const struct node *node)

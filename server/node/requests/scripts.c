@@ -210,8 +210,10 @@ static void begin_draft(struct node *node, uint64_t clock_ms)
 {
     struct node_scripts *scripts = &node->scripts;
 
-    if (scripts->draft == NULL)
-        scripts->draft = kv_draft_new(&node_store_allocator, node->identity.hash_key);
+    if (scripts->draft == NULL) {
+        const struct kv_allocator allocator = node_draft_allocator(&node->store_source);
+        scripts->draft = kv_draft_new(&allocator, node->identity.hash_key);
+    }
     kv_draft_begin(scripts->draft, node->kv, clock_ms);
 }
 

@@ -224,6 +224,7 @@ void node_on_stream(void *context, uint32_t from, const struct peer_stream *piec
 {
     struct node *node = context;
 
+    node_resume(node); /* it may have arrived during long work, and tell the time */
     if (piece->answers) {
         node_forward_answers(node, from, piece);
         return;

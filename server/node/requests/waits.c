@@ -271,6 +271,13 @@ struct wait *node_begin_wait(struct node *node, struct client *client, const str
     return wait;
 }
 
+static void set_due(struct node *node, struct wait *wait, uint64_t due_ns)
+{
+    heap_remove(&node->waits.due, &wait->due);
+    wait->due.rank = due_ns;
+    heap_add(&node->waits.due, &wait->due);
+}
+
 /* The leader is to forget the wait. If it does not say that it has, the end is unknown. */
 static void end(struct node *node, struct wait *wait, enum wait_end why)
 {
@@ -284,9 +291,7 @@ static void end(struct node *node, struct wait *wait, enum wait_end why)
         drop(node, wait);
         return;
     }
-    heap_remove(&waits->due, &wait->due);
-    wait->due.rank = node->now_ns + NODE_DOUBT_MS * NODE_NS_PER_MS;
-    heap_add(&waits->due, &wait->due);
+    set_due(node, wait, node->now_ns + NODE_DOUBT_MS * NODE_NS_PER_MS);
     if (!wait->is_known)
         return; /* it keeps its place: perhaps the leader has the first parts of its call */
     list_remove(&wait->in_list);
@@ -318,12 +323,15 @@ void node_on_unblock(void *context, struct client *client, enum client_unblock w
 
 static void end_due(struct node *node)
 {
+    const uint64_t calm_ns = node->busy_ns + NODE_DOUBT_MS * NODE_NS_PER_MS; /* breath.h */
     struct heap_item *first;
 
     while ((first = heap_first(&node->waits.due)) != NULL && first->rank <= node->now_ns) {
         struct wait *wait = WAIT_OF(first, due);
         if (wait->end == WAIT_GOES_ON)
             end(node, wait, WAIT_TIMED_OUT);
+        else if (node->now_ns < calm_ns)
+            set_due(node, wait, calm_ns);
         else if (may_be_served(wait) || node->waits.state == WAITS_CLOSED)
             give_up(node, wait, "no leader has answered in time");
         else

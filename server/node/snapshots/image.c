@@ -93,15 +93,30 @@ static void store_release_ready(void *context, void *memory, size_t size)
     free(memory);
 }
 
-struct kv_allocator node_store_allocator_from(struct store_source *source)
+static void store_breathe(void *context)
+{
+    const struct store_source *source = context;
+
+    source->steps.breathe(source->steps.context);
+}
+
+struct kv_allocator node_draft_allocator(struct store_source *source)
 {
     struct kv_allocator allocator = node_store_allocator;
+    allocator.breathe = source->steps.breathe != NULL ? store_breathe : NULL;
+    allocator.breath_steps = source->steps.period;
+    allocator.context = source;
+    return allocator;
+}
+
+struct kv_allocator node_store_allocator_from(struct store_source *source)
+{
+    struct kv_allocator allocator = node_draft_allocator(source);
     allocator.alloc = store_alloc_ready;
     allocator.release = store_release_ready;
     allocator.keep = store_keep;
     allocator.let_go = store_let_go;
     allocator.kept_bytes_min = KV_KEPT_BYTES_MIN;
-    allocator.context = source;
     return allocator;
 }
 

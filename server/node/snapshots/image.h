@@ -11,6 +11,7 @@
 #include "kv/image.h"
 #include "kv/kv.h"
 #include "server/base/error.h"
+#include "server/base/steps.h"
 #include "server/entry.h"
 #include "server/node/members.h"
 #include "server/storage/snapshots/snapshot.h"
@@ -23,6 +24,7 @@ extern const struct kv_allocator node_store_allocator;
 #define STORE_READY_MAX 16u
 struct store_source {
     struct os *os;
+    struct steps steps;    /* how the store breathes */
     struct shared *shared; /* the buffer; NULL: values must be copied */
     size_t size;
     /* Addresses of larger blocks that were freed last. malloc() often returns them again, and their
@@ -31,6 +33,8 @@ struct store_source {
     uint32_t ready_last;
 };
 struct kv_allocator node_store_allocator_from(struct store_source *source);
+/* For a draft: it breathes too, and keeps no buffers. */
+struct kv_allocator node_draft_allocator(struct store_source *source);
 
 #define NODE_IMAGE_VERSION_MIN 2
 #define NODE_IMAGE_VERSION_UNIX 3

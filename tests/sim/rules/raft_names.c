@@ -21,6 +21,7 @@ const char *raft_event_name(enum raft_event_type type)
         [RAFT_PEER_REPLACED] = "peer-replaced",
         [RAFT_PEER_DIVERGED] = "peer-diverged",
         [RAFT_HEARD] = "heard",
+        [RAFT_PAUSED] = "paused",
         [RAFT_TRANSFER] = "transfer",
         [RAFT_COMPACT] = "compact",
         [RAFT_INSTALLED] = "installed",

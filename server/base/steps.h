@@ -1,0 +1,45 @@
+/* Counts the steps of work that may be long, so that the node can breathe meanwhile
+ * (server/node/breath.h). A step is one round of a loop, about a microsecond or less; or a KiB that
+ * is copied, summed or written. The store has the same in kv/memory.h.
+ *
+ *     for (size_t i = 0; i < count; i++) {
+ *         steps_add(steps);
+ *         ...
+ *
+ * A breath only writes to other nodes. So count anywhere, except while a frame for one of them is
+ * half queued, or inside of a call to TLS. A struct of zeros never breathes. */
+#pragma once
+
+#include <stddef.h>
+#include <stdint.h>
+
+#define STEPS_BYTES 1024u
+/* Cut longer copies, sums and writes into pieces of this size, and count each. */
+#define STEPS_PIECE_BYTES (1u << 20)
+
+struct steps {
+    void (*breathe)(void *context);
+    void *context;
+    uint32_t period; /* breathe() is called after so many steps */
+    int64_t left;
+};
+
+static inline void steps_add_many(struct steps *steps, size_t count)
+{
+    steps->left -= (int64_t)count;
+    if (steps->left > 0)
+        return;
+    steps->left = steps->period;
+    if (steps->breathe != NULL)
+        steps->breathe(steps->context);
+}
+
+static inline void steps_add(struct steps *steps)
+{
+    steps_add_many(steps, 1);
+}
+
+static inline void steps_add_bytes(struct steps *steps, size_t size)
+{
+    steps_add_many(steps, 1 + size / STEPS_BYTES);
+}
