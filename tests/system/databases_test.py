@@ -1,7 +1,7 @@
 #!/usr/bin/env python3
 """Databases: chosen by a connection at any node, and kept over restarts and in snapshots."""
 
-from cluster import CALM, Cluster, check, eventually, run
+from cluster import Cluster, check, eventually, run
 from resp import Refused, Resp, serves
 from tool import answer, call
 
