@@ -170,8 +170,9 @@ def an_idle_celery_worker_outlasts_its_cluster(build):
         environment = dict(os.environ, REDIS_URL=f"redis://{home.host}:{home.client_port}", DONE=str(done),
                            PYTHONDONTWRITEBYTECODE="1")
         worker = stack.enter_context(subprocess.Popen(
-            [DEBIAN_PYTHON, "-m", "celery", "-A", "jobs", "worker", "-P", "threads", "-l", "WARNING"], cwd=CLIENTS,
-            env=environment, stdout=stack.enter_context(log.open("ab")), stderr=subprocess.STDOUT))
+            [DEBIAN_PYTHON, "-m", "celery", "-A", "jobs", "worker", "-P", "threads", "-l", "WARNING",
+             "--without-heartbeat", "--without-gossip", "--without-mingle"],  # see docs/clients.md
+            cwd=CLIENTS, env=environment, stdout=stack.enter_context(log.open("ab")), stderr=subprocess.STDOUT))
         stack.callback(worker.kill)
 
         def until(sentence, predicate):
@@ -182,6 +183,8 @@ def an_idle_celery_worker_outlasts_its_cluster(build):
             subprocess.run([DEBIAN_PYTHON, "-c", f"import jobs; jobs.job.delay('{name}')"], cwd=CLIENTS, env=environment,
                            check=True)
             until(f"it runs the job {name}", lambda: name in done.read_text().split())
+            with Resp(home.client_port) as client:  # its acknowledgement is a write, which may come a second later
+                until("it is idle", lambda: client.ask("EXISTS", "unacked") == b":0\r\n")
 
         run_job("first")
         for node in others:
