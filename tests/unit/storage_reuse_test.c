@@ -192,6 +192,33 @@ START_TEST(a_flush_of_the_old_name_does_not_stand_for_the_new_one)
 }
 END_TEST
 
+/* A start keeps a whole file that was never renamed as a spare, under the number of a segment to come. That segment is
+ * compacted just while the spare is being prepared: it must not take the spare's name. */
+START_TEST(no_spare_takes_the_name_of_another)
+{
+    static const uint8_t zeros[FIXTURE_SEGMENT_BYTES];
+    struct subject subject = subject_new(STORAGE_FLUSH_AIO);
+    append(&subject, 20, 1);
+    os_disk_put(subject.os, fixture_spare(first_segment(&subject)), zeros, sizeof zeros);
+    os_disk_settle(subject.os);
+    cut_and_open(&subject);
+    work(&subject);
+    save(&subject, 20);
+    history_compact(subject.history, subject.storage, 21);
+    ck_assert(storage_background(subject.storage, 1)); /* the cut */
+    for (int i = 0; i < 14; i++) {                     /* into the segment that was ready */
+        ck_assert_int_eq(
+            history_entry(subject.history, subject.storage, subject.history->last + 1, 1, 300), 0);
+        flush(&subject);
+    }
+    for (int i = 0; i < 5; i++) /* the flush of the spare's name is not collected */
+        (void)storage_background(subject.storage, 1);
+    append(&subject, subject.history->last + ROUND_ENTRIES, 1);
+    cut_and_open(&subject);
+    subject_free(&subject);
+}
+END_TEST
+
 /* -- Lost headers -------------------------------------------------------------------------------- */
 
 static struct storage *open_among_others(struct os *os, struct storage_recovered *recovered,
@@ -269,6 +296,7 @@ int main(void)
     tcase_add_test(tcase, as_many_spares_stay_as_a_snapshot_frees);
     tcase_add_test(tcase, a_snapshot_takes_the_space_of_spares);
     tcase_add_test(tcase, a_flush_of_the_old_name_does_not_stand_for_the_new_one);
+    tcase_add_test(tcase, no_spare_takes_the_name_of_another);
     tcase_add_loop_test(tcase, a_lost_header_costs_no_vote, 20, 22);
     tcase_add_loop_test(tcase, old_records_do_not_stand_for_lost_ones, 0, 2);
     suite_add_tcase(suite, tcase);

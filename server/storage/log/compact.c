@@ -111,12 +111,23 @@ static void unlink_segment(struct storage *storage, uint64_t number, const char 
     (void)flush_remove(&storage->flush, segment_path(storage->log_path, number, suffix, path));
 }
 
+/* A file that a start has adopted may have the number of a segment that came later. */
+static bool is_name_taken(const struct storage *storage, uint64_t number)
+{
+    const struct prepare *prepare = &storage->prepare;
+    for (uint32_t i = 0; i < storage->compact.spare_count; i++)
+        if (storage->compact.spares[i] == number)
+            return true;
+    return prepare->fd >= 0 && !prepare->is_named && prepare->name == number;
+}
+
 /* Keeps the segment's file as a spare. False: there are enough, or it could not be renamed. */
 static bool make_spare(struct storage *storage, const struct segment *segment)
 {
     struct compact *compact = &storage->compact;
     char from[SEGMENT_PATH_MAX], to[SEGMENT_PATH_MAX];
     if (compact->spare_count >= compact->spares_max || segment->size != storage->segment_bytes ||
+        is_name_taken(storage, segment->number) ||
         os_rename(storage->os,
                   segment_path(storage->log_path, segment->number, SEGMENT_SUFFIX, from),
                   segment_path(storage->log_path, segment->number, SEGMENT_TEMPORARY, to)) < 0)
