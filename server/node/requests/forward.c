@@ -293,11 +293,11 @@ void node_forward_answers(struct node *node, uint32_t from, const struct peer_st
         lane++;
     if (lane == node->forward.lanes + LANE_COUNT)
         return; /* late */
-    if (!lane->is_open) {
-        if (stream->size == 0 && stream->position != 0)
-            lane->until = stream->position;
-        return;
-    }
+    const bool names_last_entry = stream->size == 0 && stream->position != 0;
+    if (names_last_entry && !lane->is_open && lane->is_asked)
+        lane->until = stream->position;
+    if (names_last_entry || !lane->is_open)
+        return; /* unasked, a leader of 0.2.0 may name it for this node's previous process */
     if (stream->size == 0) {
         end_stream(node, lane, stream->taken);
         return;

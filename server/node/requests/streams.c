@@ -271,7 +271,11 @@ void node_streams_lost(struct node *node, uint32_t peer)
 {
     for (int i = 0; i < NODE_STREAMS_MAX; i++) {
         struct node_stream *stream = &node->streams[i];
-        if (stream->client == NULL || stream->from != peer)
+        if (!is_used(stream) || stream->from != peer)
+            continue;
+        stream->is_asked = false; /* it asks again; or its next process would hear the answer */
+        node->stream_count -= !is_used(stream);
+        if (stream->client == NULL)
             continue;
         stream->is_cut = true;
         client_refuse_more(stream->client);
