@@ -146,7 +146,8 @@
  *     32     8     term
  *     40     8     home: identity of the process whose client waits
  *     48     8     number
- *     56     8     waited so far, ns; in a refusal, the index that the node needs
+ *     56     8     waited so far, ns; in a refusal, the index that the node needs;
+ *                  in an end, 1 if the client has left
  *     64     2     kind
  *     66     6     0
  *     72     …     0 to 65536 bytes: the call, or a part of it

@@ -27,6 +27,7 @@ struct peer_wait {
         /* PEER_WAIT_REFUSED: the node may tell the wait again once it has applied this entry. 0: it
          * has no space. Nodes of 0.2.0 take both for that. */
         uint64_t needed;
+        uint64_t has_left; /* PEER_WAIT_END: 1 if its client has. Nodes of 0.2.0 ignore it */
     };
     uint16_t kind;
     uint32_t size;        /* of the last three kinds: 1 to PEER_WAIT_BYTES_MAX; otherwise 0 */

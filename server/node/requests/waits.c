@@ -426,6 +426,7 @@ static void say(struct node *node, enum peer_wait_kind kind, const struct wait *
                    &(struct peer_wait){ .term = waits->term,
                                         .home = waits->home,
                                         .number = wait == NULL ? 0 : wait->number,
+                                        .has_left = wait != NULL && wait->end == WAIT_LEFT,
                                         .kind = (uint16_t)kind });
 }
 

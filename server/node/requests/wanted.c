@@ -29,6 +29,7 @@ struct waiter {
     bool is_free;    /* it was looked for, and waits for an element */
     bool is_taken;   /* a call was logged for it, and is not applied yet */
     bool is_over;    /* its node wants to hear that it has ended */
+    bool has_left;   /* nobody waits any more */
     bool goes_back;  /* to its node, which is passed over */
     const char *no_space; /* why it is refused; NULL: it is not */
     uint32_t want_count, size;
@@ -224,13 +225,21 @@ static void reserve_place(struct wanted_home *home, uint32_t place)
     memset(home->waiters + capacity, 0, (home->capacity - capacity) * sizeof(struct waiter *));
 }
 
-static uint64_t rank_of(struct node *node, uint64_t waited_ns)
+/* When the wait began. Its time on the way here is not known, but a node numbers its waits in order. */
+static uint64_t rank_of(struct node *node, struct wanted_home *home,
+                        const struct peer_wait *message)
 {
     struct node_wanted *wanted = &node->wanted;
+    const uint64_t waited_ns = message->waited_ns;
     uint64_t rank = waited_ns < node->now_ns ? node->now_ns - waited_ns : 0;
 
     if (rank <= wanted->last_rank && wanted->last_rank - rank < ORDER_NS)
         rank = wanted->last_rank + 1;
+    if (message->number > home->newest) {
+        rank = rank > home->newest_rank ? rank : home->newest_rank + 1;
+        home->newest = message->number;
+        home->newest_rank = rank;
+    }
     wanted->last_rank = rank;
     return rank;
 }
@@ -239,7 +248,7 @@ static void add(struct node *node, struct wanted_home *home, const struct peer_w
                 const struct kv_call *call)
 {
     const uint32_t count = wants_of(call), size = (uint32_t)kv_call_size(call);
-    const uint64_t rank = rank_of(node, message->waited_ns);
+    const uint64_t rank = rank_of(node, home, message);
     struct waiter *waiter = malloc(sizeof *waiter + count * sizeof *waiter->wants + size);
     size_t offset = 0;
 
@@ -279,6 +288,7 @@ static void forget_home(struct node *node, struct wanted_home *home)
     buffer_release(&home->call);
     home->waiters = NULL;
     home->capacity = 0;
+    home->newest = home->newest_rank = 0;
     home->is_asked = false;
 }
 
@@ -379,6 +389,7 @@ void node_wanted_take(struct node *node, uint32_t from, const struct peer_wait *
     if (waiter == NULL)
         return; /* it has been served: the log tells its node */
     waiter->is_over = true;
+    waiter->has_left = message->has_left != 0;
     waiter->ticket = node_confirm_leader(node);
     if (!waiter->is_free)
         return;
@@ -655,7 +666,7 @@ static bool look_at_key(struct node *node, struct awaited_key *key)
  * under way may empty some. */
 static bool look_for(struct node *node, struct waiter *waiter)
 {
-    if (!finds_something(node, waiter))
+    if (waiter->has_left || !finds_something(node, waiter))
         let_wait(node, waiter);
     else if (waiter->home->state != WANTED_ABLE)
         give_back(node, waiter);

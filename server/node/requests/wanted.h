@@ -57,8 +57,9 @@ struct wanted_home {
     uint64_t identity;       /* 0: not used */
     struct waiter **waiters; /* by place: see WAIT_PLACE */
     uint32_t capacity;
-    struct buffer call; /* the first parts of the next wait's, */
-    uint64_t call_of;   /* which has this number */
+    struct buffer call;           /* the first parts of the next wait's, */
+    uint64_t call_of;             /* which has this number */
+    uint64_t newest, newest_rank; /* the highest number of its waits so far, and that one's turn */
     enum wanted_state state;
     bool is_asked;  /* it is to be told our last entry, */
     uint64_t batch; /* once this batch is in the log */
