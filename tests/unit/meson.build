@@ -92,6 +92,7 @@ unit_tests = {
   'raft_disks': [raft_bench, raft_cluster, raft_lib],
   'raft_lease': [raft_bench, raft_cluster, raft_lib],
   'raft_members': [raft_bench, raft_cluster, raft_lib],
+  'raft_pause': [raft_bench, raft_cluster, raft_lib],
   'raft_random': [raft_cluster, raft_lib],
   'raft_reads': [raft_bench, raft_cluster, raft_lib],
   'raft_snapshot': [raft_bench, raft_cluster, raft_lib],
