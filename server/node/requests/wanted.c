@@ -694,9 +694,8 @@ static void watch_pace(const struct node *node, const struct raft_peer *peer,
     const struct raft *raft = &node->raft;
     const uint64_t limit_ms = raft->election_ms_min + raft_patience_ms(peer->disk_ms);
     const bool is_new = pace->node != peer->id || pace->committed_ns == 0;
-    const bool is_overdue =
-        !is_new && peer->match < raft->commit_index &&
-        node->now_ns - node_calm_since_ns(node, pace->committed_ns) > limit_ms * NODE_NS_PER_MS;
+    const bool is_overdue = !is_new && peer->match < raft->commit_index &&
+                            node->now_ns - pace->committed_ns > limit_ms * NODE_NS_PER_MS;
 
     if (is_new || peer->match >= pace->index)
         *pace = (struct wanted_pace){ peer->id, raft->commit_index, node->now_ns, is_overdue };
