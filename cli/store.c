@@ -9,7 +9,7 @@
 #include "cli/pace.h"
 
 #define NS_PER_MS 1000000u
-/* A node that takes longer to answer a PING is frozen: the next one is tried. */
+/* A node that takes longer to answer a PING is frozen or busy: the next one is tried. */
 #define GREETING_NS (1000ull * NS_PER_MS)
 #define BYTES_MAX (64 << 20) /* the largest value that a node can store */
 
@@ -263,12 +263,13 @@ static void write_reason(const struct connection *connection, char *text, size_t
 }
 
 /* Tries each node once. Returns like choose_database(): -1, with the reason of the last one, if no
- * node answers, or if they want a password. */
-static int try_nodes(struct store *store, bool *wants_password,
+ * node answers, or if they want a password. `may_be_busy`: one took the connection, and was silent. */
+static int try_nodes(struct store *store, bool *wants_password, bool *may_be_busy,
                      char reason[static CONNECTION_REASON_MAX])
 {
     int code = -1;
 
+    *may_be_busy = false;
     for (int i = 0; i < store->cli->places.count && code < 0 && !*wants_password; i++) {
         if (store->is_open)
             store_leave(store);
@@ -277,6 +278,7 @@ static int try_nodes(struct store *store, bool *wants_password,
             code = choose_database(store);
         if (code >= 0 || *wants_password)
             break;
+        *may_be_busy |= store->connection.state == CONNECTION_UP && store->connection.in.size == 0;
         write_reason(&store->connection, reason, CONNECTION_REASON_MAX);
         store_leave(store);
     }
@@ -291,17 +293,20 @@ int store_open(struct store *store)
 int store_open_until(struct store *store, uint64_t deadline_ns)
 {
     char reason[CONNECTION_REASON_MAX] = "";
-    bool wants_password = false;
+    bool wants_password = false, may_be_busy = false;
+    const uint64_t busy_until_ns = cli_deadline_ns(store->cli);
 
     int code = cli_find_nodes(store->cli);
     if (code != 0)
         return code;
     code = is_still_open(store) ? choose_database(store) : -1;
     if (code < 0)
-        code = try_nodes(store, &wants_password, reason);
-    while (code < 0 && !wants_password && os_now_ns(store->cli->os) < deadline_ns) {
+        code = try_nodes(store, &wants_password, &may_be_busy, reason);
+    while (code < 0 && !wants_password &&
+           os_now_ns(store->cli->os) <
+               (may_be_busy && deadline_ns < busy_until_ns ? busy_until_ns : deadline_ns)) {
         pace_retry();
-        code = try_nodes(store, &wants_password, reason);
+        code = try_nodes(store, &wants_password, &may_be_busy, reason);
     }
     if (code >= 0)
         return code;

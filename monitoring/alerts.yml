@@ -96,7 +96,7 @@ groups:
         labels: { severity: warning }
         annotations:
           trouble: late
-          summary: "{{ $labels.instance }} was held up: it was stopped, its machine is overloaded, or a request was very large"
+          summary: "{{ $labels.instance }} was held up: it was stopped, or its machine is overloaded"
           description: "Find out what else runs there; if Flush is sync, look at the disk too"
 
       - alert: RaftkvRequestsRefused

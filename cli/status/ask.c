@@ -143,6 +143,20 @@ static void start(struct cli *cli, struct question *question, struct survey_node
     connection_send(&question->connection, requests, sizeof requests - 1);
 }
 
+/* Whether a node has taken the connection, and none has answered: all may apply one long entry. */
+static bool may_all_be_busy(const struct survey *survey, const struct question *questions,
+                            int count)
+{
+    bool some_wait = false;
+
+    for (int i = 0; i < survey->count; i++)
+        if (survey->nodes[i].contact == SURVEY_ANSWERED)
+            return false;
+    for (int i = 0; i < count; i++)
+        some_wait |= !questions[i].is_done && questions[i].connection.state == CONNECTION_UP;
+    return some_wait;
+}
+
 /* Asks all nodes that were not asked yet, until all have answered or the time is up. */
 static void ask(struct cli *cli, struct survey *survey)
 {
@@ -151,6 +165,7 @@ static void ask(struct cli *cli, struct survey *survey)
     int wanted = cli->password[0] != '\0' ? 3 : 2, count = 0, open;
     uint64_t timeout_ns = cli->timeout_ns < TIMEOUT_NS_MAX ? cli->timeout_ns : TIMEOUT_NS_MAX;
     uint64_t deadline_ns = os_now_ns(cli->os) + timeout_ns;
+    const uint64_t last_ns = deadline_ns - timeout_ns + cli->timeout_ns;
 
     if (questions == NULL)
         abort();
@@ -170,7 +185,9 @@ static void ask(struct cli *cli, struct survey *survey)
             else
                 connections[open++] = &question->connection;
         }
-    } while (open > 0 && connections_wait(connections, open, deadline_ns));
+    } while (open > 0 &&
+             connections_wait(connections, open,
+                              may_all_be_busy(survey, questions, count) ? last_ns : deadline_ns));
     for (int i = 0; i < count; i++)
         if (!questions[i].is_done)
             finish(cli, &questions[i]);

@@ -210,10 +210,18 @@ bool cluster_has_leader(const struct survey *survey)
     return false;
 }
 
+static bool are_all_silent(const struct survey *survey)
+{
+    for (int i = 0; i < survey->count; i++)
+        if (survey->nodes[i].contact != SURVEY_SILENT)
+            return false;
+    return true;
+}
+
 /* Writes how each node failed to answer, for when none answers as a member. */
 static void put_silence(FILE *facts, const struct survey *survey)
 {
-    const char *before = "contacts ", *silent = "yes";
+    const char *before = "contacts ", *silent = are_all_silent(survey) ? "frozen" : "yes";
     char place[PLACE_TEXT_MAX];
 
     for (int i = 0; i < survey->count; i++) {

@@ -75,10 +75,10 @@ static void gather(const struct survey *survey, struct subjects *subjects)
             }
 }
 
-/* Those about settings that may be intended, or that are in time. */
+/* Those about settings that may be intended, or that are in time; and long work, which ends. */
 static bool is_warning(const char *name)
 {
-    static const char *const names[] = { "open", "expiring", "plain" };
+    static const char *const names[] = { "open", "expiring", "plain", "busy" };
 
     for (size_t i = 0; i < sizeof names / sizeof names[0]; i++)
         if (strcmp(names[i], name) == 0)

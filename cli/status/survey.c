@@ -15,7 +15,7 @@ const char *survey_contact_name(enum survey_contact contact)
         [SURVEY_SILENT] = "frozen",       [SURVEY_UNREACHABLE] = "away",
         [SURVEY_NO_HOST] = "no host",     [SURVEY_DENIED] = "no password",
         [SURVEY_NO_TLS] = "no TLS",       [SURVEY_FOREIGN] = "foreign",
-        [SURVEY_NOT_ASKED] = "not asked",
+        [SURVEY_NOT_ASKED] = "not asked", [SURVEY_BUSY] = "busy",
     };
 
     return names[contact];
@@ -342,6 +342,14 @@ static bool add_listed(struct survey *survey)
     return survey->count > count;
 }
 
+static void find_busy(struct survey *survey, struct survey_node *node)
+{
+    for (int i = 0; i < survey->count && node->contact == SURVEY_SILENT; i++)
+        if (!survey->nodes[i].is_other_cluster &&
+            survey_has_word(survey_member(survey->nodes[i].members, node->id), "busy", NULL))
+            node->contact = SURVEY_BUSY;
+}
+
 bool survey_arrange(struct survey *survey)
 {
     struct member_line member;
@@ -372,6 +380,8 @@ bool survey_arrange(struct survey *survey)
         survey->nodes[i].is_other_cluster =
             survey->nodes[i].contact == SURVEY_ANSWERED &&
             !survey_is_same_cluster(&survey->nodes[i], &survey->nodes[survey->source]);
+    for (int i = 0; i < survey->count; i++)
+        find_busy(survey, &survey->nodes[i]);
     return has_new;
 }
 

@@ -24,6 +24,7 @@ enum survey_contact {
     SURVEY_ANSWERED,
     SURVEY_REFUSED,     /* nothing listens at the address */
     SURVEY_SILENT,      /* the node accepted the connection, but did not answer */
+    SURVEY_BUSY,        /* the same, and another node knows that it is in long work */
     SURVEY_UNREACHABLE, /* no connection could be made */
     SURVEY_NO_HOST,     /* the host name cannot be resolved here */
     SURVEY_DENIED,      /* the node wants a password, or another one */

@@ -34,6 +34,11 @@ const struct trouble troubles[] = {
       NULL },
     { "silent tls\nrenew yes", "no-majority", "{fault}", RENEW },
     { "silent tls", "no-majority", "{fault}", "{remedy}", NULL },
+    { "silent frozen", "no-majority", "No node answers: {contacts}",
+      "If all work on a long command, they answer when that is done: try again, or wait longer "
+      "with "
+      "--timeout",
+      NULL },
     { "silent yes", "no-majority", "No node answers: {contacts}",
       "Start them, or look for them elsewhere: --connect HOST:PORT", NULL },
     { "majority no", "no-majority",
@@ -114,6 +119,8 @@ const struct trouble troubles[] = {
       "Start it, or mend the network. If it is lost for good: raftkv member replace", NULL },
     { "linked no", "down", "Node {node} is down, or cut off from another node",
       "Start it, or mend the network", NULL },
+    { "contact busy", "busy", "Node {node} works on a long command, and answers when that is done",
+      "Wait. Its log then names the command", NULL },
     { "contact frozen", "frozen",
       "Node {node} does not answer: its process is stopped, or its machine is overloaded",
       "Let it go on", "@{wake}" },
@@ -193,9 +200,7 @@ const struct trouble troubles[] = {
     { "barred yes", "damaged",
       "Node {node} has damaged data, and does not vote until it has it back from the others",
       "Start the others: it needs them", NULL },
-    { "late yes", "late",
-      "Node {node} was held up: it was stopped, its machine is overloaded, or a request was very "
-      "large",
+    { "late yes", "late", "Node {node} was held up: it was stopped, or its machine is overloaded",
       "Find out what else runs there; if Flush is sync, look at the disk too", NULL },
     { "stalled yes", "stalled", "Node {node} leads, but nothing commits",
       "The disks of a majority are full or do not respond: look at them", NULL },

@@ -607,6 +607,29 @@ START_TEST(services_that_are_all_down_are_to_be_started)
 }
 END_TEST
 
+START_TEST(a_busy_node_is_no_trouble)
+{
+    struct survey survey = { .count = 0 };
+    struct judge_verdict *verdict = malloc(sizeof *verdict);
+    char text[TEXT_MAX];
+
+    ck_assert_ptr_nonnull(verdict);
+    for (uint32_t id = 0; id < NODES; id++)
+        make_node(&survey, id, id == 0 ? &(struct change){ "", SURVEY_SILENT, NULL, 0 } : NULL);
+    free(survey.nodes[4].members);
+    survey.nodes[4].members = strdup("0 voter m0 9000 8000 leads busy\n");
+    ck_assert(!survey_arrange(&survey));
+    judge(&survey, "raftkv", verdict);
+    ck_assert_int_eq(verdict->state, JUDGE_HEALTHY);
+    print(verdict->findings, verdict->count + verdict->warning_count, text);
+    ck_assert_str_eq(text,
+                     "busy 0: Node 0 works on a long command, and answers when that is done. | "
+                     "Wait. Its log then names the command |  | \n");
+    survey_release(&survey);
+    free(verdict);
+}
+END_TEST
+
 START_TEST(a_password_is_asked_for_once)
 {
     struct survey survey = { .count = 0, .config_file = "/etc/r.json" };
@@ -768,6 +791,7 @@ int main(void)
     tcase_add_loop_test(tcase, a_single_voter_is_named_where_others_could_vote, 0, COUNT(voters));
     tcase_add_loop_test(tcase, open_doors_are_named_and_no_trouble, 0, COUNT(doors));
     tcase_add_test(tcase, services_that_are_all_down_are_to_be_started);
+    tcase_add_test(tcase, a_busy_node_is_no_trouble);
     tcase_add_test(tcase, a_password_is_asked_for_once);
     tcase_add_loop_test(tcase, a_removed_node_is_to_be_stopped_for_good, 0, COUNT(stops));
     tcase_add_loop_test(tcase, a_new_node_is_added_with_its_address, 0, COUNT(newcomers));

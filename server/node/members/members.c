@@ -341,6 +341,9 @@ static void put_progress(struct node_text *text, struct node *node, const struct
         node_put(text, " other-directory");
     if (known != NULL && known->has_diverged)
         node_put(text, " diverged");
+    if (known != NULL && known->is_linked && known->busy_ns != 0 &&
+        node->now_ns - known->busy_ns < node->raft.election_ms_max * NODE_NS_PER_MS)
+        node_put(text, " busy");
     if (raft->role != RAFT_LEADER || peer == NULL)
         return;
     if (peer->match < raft->last_index) /* scripts may expect `behind=` at the end of the line */
