@@ -173,6 +173,15 @@ static void apply_command(struct node *node, const struct kv_command *command,
     node_complete_streamed(node, op);
 }
 
+static void note_long(struct node *node, const struct kv_command *command, uint64_t begun_ns)
+{
+    struct kv_call call;
+
+    if (command->type == KV_CALL)
+        call = kv_command_call(command);
+    node_note_long(node, command->type == KV_CALL ? &call : NULL, begun_ns);
+}
+
 /* `ops`: the operations that wait for these commands; empty on a node that did not propose them. */
 static void apply_commands(struct node *node, const struct entry *entry, struct op_list *ops)
 {
@@ -198,9 +207,13 @@ static void apply_commands(struct node *node, const struct entry *entry, struct 
             next = answer_batched_reads(node, ops, next);
             assert(!is_ours || next < ops->count);
             const struct op *op = is_ours ? &ops->ops[next++] : NULL;
+            const uint64_t looked_ns = node->breath.looked_ns;
+            steps_add(&node->steps);
             if (!node_apply_wait(node, &commands[i]) &&
                 (is_ours || !node_apply_forwarded(node, pos, place, &commands[i])))
                 apply_command(node, &commands[i], ops, op);
+            if (node->breath.looked_ns != looked_ns)
+                note_long(node, &commands[i], looked_ns);
             node_refresh_users(node);
         }
         bytes += used;

@@ -1,22 +1,9 @@
 #include "server/node/breath.h"
 
+#include <inttypes.h>
+
 #include "server/node/effects.h"
 #include "server/node/state.h"
-
-static void on_steps(void *context)
-{
-    node_breathe(context);
-}
-
-void node_breath_init(struct node *node)
-{
-    const uint32_t period = node->options.breath_steps;
-
-    node->steps = (struct steps){ .breathe = on_steps,
-                                  .context = node,
-                                  .period = period != 0 ? period : NODE_BREATH_STEPS };
-    node->store_source.steps = node->steps;
-}
 
 static void look(struct node_breath *breath, uint64_t now_ns)
 {
@@ -91,6 +78,30 @@ void node_breath_end(struct node *node, uint64_t now_ns)
     look(breath, now_ns);
     if (breath->gap_ns_max < breath->gap_ns)
         breath->gap_ns_max = breath->gap_ns;
+}
+
+uint64_t node_late_ns(const struct node *node)
+{
+    return (node->raft.election_ms_min - node->raft.heartbeat_ms) * NODE_NS_PER_MS;
+}
+
+static const char *name_of(const struct kv_call *call)
+{
+    if (call == NULL)
+        return "set";
+    if (call->opcode == KV_CALL_TOGETHER)
+        return "\"a transaction or script\"";
+    const char *name = kv_opcode_name(kv_opcode_place(call->opcode));
+    return name != NULL ? name : "other";
+}
+
+void node_note_long(struct node *node, const struct kv_call *call, uint64_t begun_ns)
+{
+    const uint64_t took_ns = node->breath.looked_ns - begun_ns;
+
+    if (took_ns >= node_late_ns(node))
+        logger_write(&node->logger, LOGGER_INFO, "long command", "command=%s took_ms=%" PRIu64,
+                     name_of(call), (uint64_t)(took_ns / NODE_NS_PER_MS));
 }
 
 uint64_t node_calm_since_ns(const struct node *node, uint64_t since_ns)

@@ -22,6 +22,7 @@
 #include <stdbool.h>
 #include <stdint.h>
 
+struct kv_call;
 struct node;
 
 /* Steps between two looks at the clock. */
@@ -40,8 +41,6 @@ struct node_breath {
     uint64_t count;
 };
 
-/* Sets up `node->steps`, and the same for the store. */
-void node_breath_init(struct node *node);
 /* Looks at the clock, and breathes if it is time. Loops call it by steps_add(&node->steps). */
 void node_breathe(struct node *node);
 /* For long work that is spread over many turns: call it in each. Nobody runs out of patience
@@ -53,6 +52,12 @@ void node_stay_busy(struct node *node);
 void node_breath_begin(struct node *node);
 void node_resume(struct node *node);
 void node_breath_end(struct node *node, uint64_t now_ns);
+
+/* After so much silence, a follower that received the last heartbeat in time may start an election. */
+uint64_t node_late_ns(const struct node *node);
+/* Logs a command that has taken so long. Call it after one during which `breath.looked_ns` has moved
+ * on from `begun_ns`. `call`: NULL for a write of the text protocol. */
+void node_note_long(struct node *node, const struct kv_call *call, uint64_t begun_ns);
 
 /* `since_ns`, or the last time at which a node was busy, if that is later. */
 uint64_t node_calm_since_ns(const struct node *node, uint64_t since_ns);

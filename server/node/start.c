@@ -241,6 +241,21 @@ static bool may_pass(int code)
     return code == -ENOMEM || code == -EWOULDBLOCK || storage_is_shortage(code);
 }
 
+static void on_steps(void *context)
+{
+    node_breathe(context);
+}
+
+static void init_steps(struct node *node)
+{
+    const uint32_t period = node->options.breath_steps;
+
+    node->steps = (struct steps){ .breathe = on_steps,
+                                  .context = node,
+                                  .period = period != 0 ? period : NODE_BREATH_STEPS };
+    node->store_source.steps = node->steps;
+}
+
 struct node *node_new(struct os *os, const struct config *config, uint32_t id,
                       const struct node_options *options, int *exit_code, struct error *error)
 {
@@ -269,7 +284,7 @@ struct node *node_new(struct os *os, const struct config *config, uint32_t id,
 
     if (options != NULL)
         node->options = *options;
-    node_breath_init(node);
+    init_steps(node);
     node_service_begin(node);
 
     *exit_code = start(node, error);

@@ -9,13 +9,6 @@ uint64_t node_lasted_ms(const struct node *node, uint64_t since_ns)
     return (node->now_ns - since_ns) / NODE_NS_PER_MS;
 }
 
-/* If a turn is so late, a follower that received the last heartbeat in time may start an
- * election. */
-static uint64_t limit_ns(const struct node *node)
-{
-    return (node->raft.election_ms_min - node->raft.heartbeat_ms) * NODE_NS_PER_MS;
-}
-
 static void note_late(struct node *node, uint64_t late_ns)
 {
     struct node_loop *loop = &node->loop;
@@ -24,8 +17,8 @@ static void note_late(struct node *node, uint64_t late_ns)
     if (loop->late_since_ns == 0) {
         loop->late_since_ns = node->now_ns;
         logger_write(&node->logger, LOGGER_WARN, "loop is late",
-                     "late_ms=%" PRIu64 " hint=\"the process was stopped, its machine is "
-                     "overloaded, or a request was very large\"",
+                     "late_ms=%" PRIu64 " hint=\"the process was stopped, or its machine is "
+                     "overloaded\"",
                      late_ms);
     }
     loop->late_ns = node->now_ns;
@@ -65,7 +58,7 @@ void node_watch_loop(struct node *node, uint64_t begun_ns)
     node_breath_end(node, loop->ended_ns);
     /* The other nodes have heard from us in long work. */
     uint64_t late_ns = delay_ns + (node->breath.told_ns > begun_ns ? node->breath.gap_ns : took_ns);
-    if (late_ns >= limit_ns(node))
+    if (late_ns >= node_late_ns(node))
         note_late(node, late_ns);
     else if (loop->late_since_ns != 0 && begun_ns - loop->late_ns >= NODE_QUIET_MS * NODE_NS_PER_MS)
         note_quiet(node);

@@ -1,6 +1,7 @@
 /* Notices a late loop: the machine has no time for this process, or a turn took too long. Then
  * heartbeats are late too, and followers look for another leader. The log gets one line when that
- * begins, and another with its duration after NODE_QUIET_MS without a late turn. */
+ * begins, and another with its duration after NODE_QUIET_MS without a late turn. A turn
+ * that breathes (node/breath.h) is late only by the time between two breaths. */
 #pragma once
 
 #include <stdbool.h>

@@ -404,6 +404,8 @@ void node_put_facts(struct node *node, const struct node_fact_writer *to)
     put_peers(to, node);
     put_counters(to, &node->counters);
     put_turns(to, &node->turns);
+    put_number(to, "breaths", node->breath.count);
+    put_number(to, "breath_gap_us_max", node->breath.gap_ns_max / 1000);
     put_times(to, node);
     put_number(to, "log_lines_dropped", node->logger.dropped);
 }

@@ -104,6 +104,7 @@ static void take(struct node *node, struct haul *haul, struct op_list *list,
         size_t offset = haul->bytes.size;
         uint32_t place = commands->taken;
 
+        steps_add(&node->steps);
         if (op->is_write && commands->size > 0)
             next_write(commands, &request.call);
         if (!is_kept(node, op, commands) || (op->is_for_this_node && !ask_again(node, list, op)))
