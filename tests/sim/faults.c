@@ -503,7 +503,7 @@ static bool strike_process(struct world *world, enum fault fault, int slot)
         if (machine->is_paused || machine->flush_hangs || node->is_stopping)
             return false;
         world_ask_to_stop(world, slot);
-        undo_after(world, fault, slot, 8 * S_NS);
+        undo_after(world, fault, slot, 8 * S_NS + machine->work.ns);
         return true;
     }
 }
@@ -587,7 +587,7 @@ static bool ask_for_snapshot(struct world *world, int slot)
 {
     struct machine *machine = &world->machines[slot].machine;
 
-    if (machine->process == NULL || machine->is_paused || machine->is_dead)
+    if (machine->process == NULL || machine->is_paused || machine->is_dead || machine->is_working)
         return false;
     node_process_ask_for_snapshot(machine);
     machine_wake(machine, now_ns(world));
@@ -820,6 +820,7 @@ static void mend_machine(struct world *world, int slot)
 
     machine->flush_slowness = 1;
     machine->flush_fails = 0;
+    machine->work.ns = 0;
     machine->descriptor_limit = MACHINE_DESCRIPTORS;
     machine->names = MACHINE_NAMES_GOOD;
     machine_arm_crash(machine, 0, false);

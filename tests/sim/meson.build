@@ -3,11 +3,11 @@
 sim_wraps = ['-Wl,--wrap=malloc', '-Wl,--wrap=calloc', '-Wl,--wrap=realloc', '-Wl,--wrap=free']
 # Or the compiler may move a call of theirs over memory_enter().
 sim_args = ['-fno-builtin-malloc', '-fno-builtin-calloc', '-fno-builtin-realloc', '-fno-builtin-free']
-sim_hooks = ['-Wl,--wrap=raft_step', '-Wl,--wrap=storage_append']
+sim_hooks = ['-Wl,--wrap=raft_step', '-Wl,--wrap=storage_append', '-Wl,--wrap=node_breathe']
 
 sim_lib = static_library('sim',
-  'addresses.c', 'directories.c', 'faults.c', 'frames.c', 'plan.c', 'restored.c', 'runner.c',
-  'summary.c', 'world.c', 'world_end.c', 'machine/disk.c', 'machine/disk_file.c',
+  'addresses.c', 'directories.c', 'faults.c', 'frames.c', 'long_work.c', 'plan.c', 'restored.c', 'runner.c',
+  'summary.c', 'world.c', 'world_end.c', 'machine/disk.c', 'machine/disk_file.c', 'machine/fiber.c',
   'machine/links.c', 'machine/machine.c', 'machine/memory.c', 'machine/net.c',
   'machine/node_process.c', 'machine/os_sim.c', 'machine/random.c', 'machine/recover_process.c',
   'machine/timeline.c', 'machine/tls_sim.c', 'machine/trace.c', 'clients/admin.c',

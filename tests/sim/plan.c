@@ -349,6 +349,11 @@ static void make_heavy(struct plan *plan, struct random *random)
         workload->pipeline_max = 3;
 }
 
+static uint32_t feature_per_mille(uint32_t feature)
+{
+    return feature == FEATURE_FULL_STORE ? 100 : feature == FEATURE_LONG_WORK ? 200 : 600;
+}
+
 /* One run in four has the text protocol alone, and one in eight has all features. Any two meet in a third of the
  * runs. A full store refuses much, and comes less often. */
 static uint32_t draw_features(struct random *random)
@@ -357,7 +362,7 @@ static uint32_t draw_features(struct random *random)
     uint32_t features = 0;
 
     for (uint32_t feature = 1; feature < FEATURES_ALL; feature <<= 1)
-        if (kind == 0 || random_chance(random, feature == FEATURE_FULL_STORE ? 100 : 600))
+        if (kind == 0 || random_chance(random, feature_per_mille(feature)))
             features |= feature;
     if (kind >= 6)
         features &= FEATURE_EXPIRY | FEATURE_TLS;
@@ -371,7 +376,7 @@ static void draw_resp_clients(struct plan *plan, struct random *random)
         FEATURE_TRANSACTIONS | FEATURE_SCRIPTS | FEATURE_SCANS | FEATURE_COLLECTIONS;
     struct workload *workload = &plan->workload;
 
-    if ((workload->features & ~(uint32_t)(FEATURE_EXPIRY | FEATURE_TLS)) != 0)
+    if ((workload->features & ~(uint32_t)(FEATURE_EXPIRY | FEATURE_TLS | FEATURE_LONG_WORK)) != 0)
         workload->resp = (uint32_t)random_between(random, 200, 1000);
     if ((workload->features & of_transactors) != 0)
         workload->transactors = (int)random_between(random, 1, 3);
@@ -601,6 +606,8 @@ void plan_draw(struct plan *plan, uint64_t seed, const struct plan_limits *limit
     if (plan->faults >> FAULT_MEMBERS & 1)
         draw_others(plan, &members);
     plan->is_calm = plan->faults == 0;
+    if (plan->is_calm) /* only there is it seen to cost no election */
+        plan->workload.features |= FEATURE_LONG_WORK;
     plan->is_slow = is_slow(plan);
     plan->begins_with_faults = is_early && !plan->is_calm && !plan->is_slow;
     if (plan->is_slow)

@@ -162,6 +162,7 @@ static void on_said(void *context, struct machine *machine, const char *line, si
 
     if (memmem(line, size, words, sizeof words - 1) != NULL)
         trace_fail(world->trace, "S24", "node %d has no answer to a request", machine->slot);
+    long_work_check_line(world, machine->slot, line, size);
 }
 
 void world_damage(struct world *world, int slot)
@@ -318,6 +319,7 @@ void world_start_node(struct world *world, int slot)
     stable_log_rescan(node->stable_log);
     if (joins(world, slot) || node->must_join)
         draw_seed(world, slot);
+    node->options.breath_steps = workload_has(&world->plan->workload, FEATURE_LONG_WORK) ? 1 : 0;
     addresses_write(world, slot);
     plan_draw_settings(world->plan, &node->settings, &node->config);
     if (node->config.cluster_key_file[0] != '\0')
@@ -539,14 +541,21 @@ void world_run_for(struct world *world, uint64_t ns)
     world_run_until(world, timeline_now_ns(world->timeline) + ns);
 }
 
-/* L5: without faults, the first leader stays; and who half-closes gets what he has asked for. */
+/* L5: without faults, the first leader stays, however long commands take, and no link or request is given up;
+ * and who half-closes gets what he has asked for. */
 static void run_calm(struct world *world)
 {
     uint64_t term, term_in_the_end;
 
     world_run_for(world, world_election_ns(world));
     int leader = oracle_newest_leader(world->oracle, &term);
+    uint64_t given_up = long_work_given_up(world);
+    long_work_start(world);
+    world->is_untroubled = true;
     world_run_for(world, world->plan->duration_ns);
+    world->is_untroubled = false;
+    if (long_work_given_up(world) != given_up)
+        trace_fail(world->trace, "L5", "without any fault, a node has given up a request");
     int leader_in_the_end = oracle_newest_leader(world->oracle, &term_in_the_end);
     if (leader < 0 || leader_in_the_end != leader || term_in_the_end != term)
         trace_fail(world->trace, "L5",
@@ -634,6 +643,7 @@ void world_run(const struct plan *plan, const struct world_options *options,
     } else {
         if (!plan->begins_with_faults)
             faults_start(world);
+        long_work_start(world);
         world_run_for(world, plan->duration_ns);
     }
     world_end(world);

@@ -102,7 +102,9 @@ struct world {
     uint64_t catch_up_index; /* what had committed when the core began to serve */
     struct notice notice;
     struct random chance[FAULT_COUNT]; /* one stream for each class */
-    struct random other;               /* restarts, the core of the end */
+    struct random long_work;
+    bool is_untroubled;  /* a leader is elected, and nothing fails */
+    struct random other; /* restarts, the core of the end */
     struct disturbance disturbances[DISTURBANCES_MAX];
     uint32_t wanted[STRUCK_COUNT]; /* faults that wait for a node of this role: bits of the class */
     uint64_t wanted_until[FAULT_COUNT];
@@ -162,6 +164,15 @@ int faults_disturb(struct world *world, const struct disturbance *disturbance);
 void faults_calm(struct world *world, int slot);
 /* The plan's links have changed. */
 void faults_compute_links(struct world *world);
+
+/* -- long_work.c --------------------------------------------------------------------------------- */
+
+/* It comes until the faults stop, if the plan has that feature. */
+void long_work_start(struct world *world);
+/* L5, of a line in a node's log. */
+void long_work_check_line(struct world *world, int slot, const char *line, size_t size);
+/* The sum of node_process_given_up(). */
+uint64_t long_work_given_up(const struct world *world);
 
 /* -- directories.c ------------------------------------------------------------------------------- */
 

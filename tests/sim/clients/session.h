@@ -26,7 +26,8 @@ enum feature {
     FEATURE_TLS = 1 << 9,
     FEATURE_PIPELINES = 1 << 10,
     FEATURE_FULL_STORE = 1 << 11, /* StoreBytes is small, and pipelines reach it */
-    FEATURES_ALL = (1 << 12) - 1,
+    FEATURE_LONG_WORK = 1 << 12,  /* some steps of commands take seconds */
+    FEATURES_ALL = (1 << 13) - 1,
 };
 
 struct workload { /* drawn by the plan */

@@ -11,6 +11,9 @@
  * so beginning the turn anew is the same as going on with it. A crash and an exit leave in the same
  * way. What the process held then lies in the machine's memory arena, and goes with it.
  *
+ * Long work is different: what a node sends in it must leave at its time, and it may die in the middle.
+ * So a turn that may meet some runs on a stack of its own, and stops at each look at the clock.
+ *
  * A blocking flush that hangs is the one call that can neither be finished nor begun anew. The process
  * stays where it is; when the hang is over it is killed, as an operator would do it (`crashed`).
  *
@@ -23,6 +26,7 @@
 #include <errno.h>
 #include <inttypes.h>
 
+#include "tests/sim/machine/fiber.h"
 #include "tests/sim/machine/os_sim.h"
 
 #define NS_PER_MS UINT64_C(1000000)
@@ -151,20 +155,30 @@ int machine_flush_result(struct machine *machine)
 
 /* -- A piece of a process's life ----------------------------------------------------------------- */
 
-/* Runs `body` as the process. No local lives across the setjmp: what longjmp may do to one that has
- * changed is undefined. */
-static enum machine_left run_guarded(struct machine *machine, void (*body)(struct machine *machine))
+static void enter_process(struct machine *machine, struct memory *memory)
 {
     assert(!machine->in_turn);
     machine->in_turn = true;
     machine->turn_cost_ns = 0;
-    (void)memory_enter(machine->memory);
     machine->left = MACHINE_RUNS;
-    if (setjmp(machine->leave) == 0)
-        body(machine);
-    (void)memory_enter(NULL);
+    (void)memory_enter(memory);
+}
+
+static struct memory *leave_process(struct machine *machine)
+{
     machine->busy_until = timeline_now_ns(machine->timeline) + machine->turn_cost_ns;
     machine->in_turn = false;
+    return memory_enter(NULL);
+}
+
+/* Runs `body` as the process. No local lives across the setjmp: what longjmp may do to one that has
+ * changed is undefined. */
+static enum machine_left run_guarded(struct machine *machine, void (*body)(struct machine *machine))
+{
+    enter_process(machine, machine->memory);
+    if (setjmp(machine->leave) == 0)
+        body(machine);
+    (void)leave_process(machine);
     return machine->left;
 }
 
@@ -172,6 +186,10 @@ static void forget_process(struct machine *machine)
 {
     os_sim_free(machine->os);
     memory_free(machine->memory);
+    fiber_free(machine->fiber);
+    machine->fiber = NULL;
+    machine->work.ns = 0;
+    machine->is_working = false;
     machine->os = NULL;
     machine->memory = NULL;
     machine->process = NULL;
@@ -257,9 +275,10 @@ static void end_inside(struct machine *machine)
         return;
     case MACHINE_RUNS:
     case MACHINE_WAITS:
+    case MACHINE_WORKS:
         break;
     }
-    assert(false); /* neither ends a process */
+    assert(false); /* none of them ends a process */
 }
 
 /* -- Start --------------------------------------------------------------------------------------- */
@@ -331,12 +350,55 @@ static void turn_body(struct machine *machine)
     }
 }
 
+static void take_turns(void *context)
+{
+    struct machine *machine = context;
+
+    for (;;) {
+        (void)run_guarded(machine, turn_body);
+        fiber_yield(machine->fiber);
+    }
+}
+
+static enum machine_left take_turn(struct machine *machine)
+{
+    if (machine->work.ns == 0 && !machine->is_working)
+        return run_guarded(machine, turn_body);
+    if (machine->fiber == NULL)
+        machine->fiber = fiber_new(take_turns, machine);
+    fiber_run(machine->fiber);
+    return machine->left;
+}
+
+bool machine_work(struct machine *machine)
+{
+    struct machine_work *work = &machine->work;
+    const uint64_t ns = work->ns < work->look_ns ? work->ns : work->look_ns;
+
+    if (ns == 0)
+        return false;
+    if (work->steps_before > 0) {
+        work->steps_before--;
+        return false;
+    }
+    work->ns -= ns;
+    machine_spend(machine, ns);
+    struct memory *memory = leave_process(machine);
+    machine->left = MACHINE_WORKS;
+    machine->is_working = true;
+    machine_wake(machine, machine->busy_until);
+    fiber_yield(machine->fiber);
+    machine->is_working = false;
+    enter_process(machine, memory);
+    return true;
+}
+
 static void run_turn(struct machine *machine)
 {
     if (machine->events.before_turn != NULL)
         machine->events.before_turn(machine->events.context, machine);
-    enum machine_left left = run_guarded(machine, turn_body);
-    if (left == MACHINE_WAITS)
+    enum machine_left left = take_turn(machine);
+    if (left == MACHINE_WAITS || left == MACHINE_WORKS)
         return;
     machine->turns++;
     trace_number(machine->trace, machine->turn_cost_ns);
@@ -411,6 +473,15 @@ void machine_resume(struct machine *machine)
         machine->wake_pending = false;
         machine_wake(machine, machine->wake_at);
     }
+}
+
+void machine_give_work(struct machine *machine, const struct machine_work *work)
+{
+    assert(!machine->in_turn);
+    if (machine->is_working)
+        return;
+    trace_line(machine->trace, machine->slot, "gets work of %" PRIu64 " ms", work->ns / NS_PER_MS);
+    machine->work = *work;
 }
 
 void machine_signal(struct machine *machine, int number)

@@ -25,6 +25,7 @@
 #include "tests/sim/machine/timeline.h"
 #include "tests/sim/machine/trace.h"
 
+struct fiber;
 struct machine;
 
 /* What a process keeps of its log, and its snapshots; the counts are since its start. */
@@ -65,6 +66,7 @@ enum machine_left {
     MACHINE_CRASHES,
     MACHINE_EXITS,
     MACHINE_HANGS, /* in a flush that does not come back */
+    MACHINE_WORKS, /* for long: the turn goes on later */
 };
 
 struct clock_setting {
@@ -77,6 +79,13 @@ struct machine_costs {                   /* simulated time */
     uint64_t call_ns;                    /* each system call */
     uint64_t flush_min_ns, flush_max_ns; /* each flush, blocking or not */
     uint64_t turn_ns;                    /* each turn */
+};
+
+/* The price of one step of the process. */
+struct machine_work {
+    uint64_t steps_before; /* so many others come first */
+    uint64_t ns;           /* 0: there is none */
+    uint64_t look_ns;      /* the process looks at its clock so often meanwhile */
 };
 
 #define MACHINE_DESCRIPTORS 1024
@@ -128,6 +137,9 @@ struct machine {
     uint64_t busy_until; /* world; a turn that costs time */
     uint64_t turn_cost_ns;
     bool in_turn;
+    struct machine_work work; /* what is left of it */
+    struct fiber *fiber;      /* for turns that may meet it */
+    bool is_working;          /* a turn stands in its middle */
     jmp_buf leave;
     enum machine_left left; /* how the last turn was left, and with which exit code */
     int left_code;
@@ -145,6 +157,7 @@ struct machine {
     int descriptor_limit; /* 0: MACHINE_DESCRIPTORS. May fall at any time; what is open stays so */
     enum machine_names names;
     uint64_t turns, calls;
+    uint64_t breath_calls; /* of `calls`: those that a breath may make */
 };
 
 /* Start the process. False: it refused (`exited` has told), or crashed or hangs while it started
@@ -165,6 +178,8 @@ void machine_pause(struct machine *machine);
 void machine_resume(struct machine *machine);
 /* From now on the clock runs at this rate. */
 void machine_set_rate(struct machine *machine, uint32_t rate_per_mille);
+/* One of the process's next steps takes long, unless one already does. */
+void machine_give_work(struct machine *machine, const struct machine_work *work);
 /* SIGTERM. */
 void machine_signal(struct machine *machine, int number);
 /* A turn at this time of the world, or sooner. */
@@ -180,6 +195,9 @@ void machine_call(struct machine *machine);
 void machine_call_flush(struct machine *machine); /* of one that begins a flush */
 void machine_spend(struct machine *machine, uint64_t cost_ns);
 _Noreturn void machine_leave(struct machine *machine, enum machine_left how, int exit_code);
+/* Within a turn, at a step of the process. If that is the long one: lets the world go on until the next
+ * look at the clock, and returns true; call it again then. */
+bool machine_work(struct machine *machine);
 /* How long this flush takes; UINT64_MAX: for ever. */
 uint64_t machine_flush_ns(struct machine *machine);
 /* Of one that ends: 0, or -EIO as flush_fails says. */

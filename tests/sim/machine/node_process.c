@@ -149,3 +149,50 @@ uint64_t node_process_chain(const struct machine *machine, uint64_t index)
 {
     return storage_chain(node_process_node(machine)->storage, index);
 }
+
+uint64_t node_process_given_up(const struct machine *machine)
+{
+    const struct node_counters *counters = &node_process_node(machine)->counters;
+
+    return counters->unavailable + counters->unknown_outcome;
+}
+
+/* What a breath must leave as it is, byte by byte. */
+struct untouched {
+    uint8_t raft[sizeof(struct raft)];
+    uint64_t keys, memory_bytes, applied_index, now_ns, other_calls;
+};
+
+static void look_at(const struct machine *machine, struct untouched *seen)
+{
+    const struct node *node = node_process_node(machine);
+    struct kv_stats store = { 0 };
+
+    if (node->kv != NULL)
+        kv_stats(node->kv, &store);
+    memcpy(seen->raft, &node->raft, sizeof seen->raft);
+    seen->keys = store.keys;
+    seen->memory_bytes = store.memory_bytes;
+    seen->applied_index = node->applied_index;
+    seen->now_ns = node->now_ns;
+    seen->other_calls = machine->calls - machine->breath_calls;
+}
+
+void node_process_step(struct machine *machine, void (*breathe)(struct node *node))
+{
+    struct node *node = machine->process;
+    struct untouched before, after;
+
+    if (!node->breath.is_allowed || !machine_work(machine)) {
+        breathe(node);
+        return;
+    }
+    do {
+        look_at(machine, &before);
+        breathe(node);
+        look_at(machine, &after);
+        if (memcmp(&before, &after, sizeof before) != 0)
+            trace_fail(machine->trace, "S38", "node %d does more in a breath than send",
+                       machine->slot);
+    } while (machine_work(machine));
+}

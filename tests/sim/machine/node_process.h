@@ -24,3 +24,8 @@ bool node_process_has_noticed(const struct machine *machine, uint32_t id);
 uint64_t node_process_due_ns(const struct machine *machine);
 /* The chain of its log's entry at `index`, which it must have; without reading. */
 uint64_t node_process_chain(const struct machine *machine, uint64_t index);
+/* How many requests it has answered with "no leader" or "unknown". */
+uint64_t node_process_given_up(const struct machine *machine);
+/* At a step of the node: does the machine's work if this is the long one, and calls `breathe` at each
+ * look at the clock (S38). */
+void node_process_step(struct machine *machine, void (*breathe)(struct node *node));

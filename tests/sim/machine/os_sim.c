@@ -404,6 +404,7 @@ void os_count_suspension(struct os *os)
 
 uint64_t os_now_ns(struct os *os)
 {
+    os->machine->breath_calls++;
     machine_call(os->machine);
     return machine_now_ns(os->machine);
 }
@@ -805,6 +806,7 @@ ptrdiff_t os_recv(struct os *os, int fd, void *bytes, size_t size)
 
 ptrdiff_t os_sendv(struct os *os, int fd, const struct iovec *parts, int part_count)
 {
+    os->machine->breath_calls++;
     struct memory *before = begin_call(os);
     struct net_end *end = descriptor_of(os, fd, KIND_CONNECTION)->end;
     ptrdiff_t count = net_sendv(end, parts, part_count < PARTS_MAX ? part_count : PARTS_MAX);
@@ -1496,6 +1498,7 @@ bool os_log_has_priorities(struct os *os)
 
 int os_notify(struct os *os, const char *lines)
 {
+    os->machine->breath_calls++;
     struct machine *machine = os->machine;
     struct memory *before = begin_call(os);
     bool has_manager = machine->events.notified != NULL;

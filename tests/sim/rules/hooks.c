@@ -1,13 +1,14 @@
 /* How the oracle sees a whole node from inside, without a line in the node for it: the simulator is
  * linked with --wrap for the two functions through which everything passes that Raft decides and
- * everything that is kept: raft_step() and storage_append(). The objects of the server are the same
- * as in the server.
+ * everything that is kept: raft_step() and storage_append(); and for node_breathe(), where long
+ * work takes its time. The objects of the server are the same as in the server.
  *
  * The linker gives the wrappers no context, so whose turn it is stands in a variable: the one global
  * of the simulator besides the current memory (memory.c). */
 #include <inttypes.h>
 
 #include "server/storage/storage.h"
+#include "tests/sim/machine/node_process.h"
 #include "tests/sim/world_state.h"
 
 static struct {
@@ -40,6 +41,8 @@ void __wrap_raft_step(struct raft *raft, const struct raft_event *event,
                       struct raft_effects *effects);
 int __real_storage_append(struct storage *storage, const struct entry *entry);
 int __wrap_storage_append(struct storage *storage, const struct entry *entry);
+void __real_node_breathe(struct node *node);
+void __wrap_node_breathe(struct node *node);
 
 void __wrap_raft_step(struct raft *raft, const struct raft_event *event,
                       struct raft_effects *effects)
@@ -66,4 +69,14 @@ int __wrap_storage_append(struct storage *storage, const struct entry *entry)
         memory_enter(process);
     }
     return code;
+}
+
+void __wrap_node_breathe(struct node *node)
+{
+    struct machine *machine = is_watched() ? &turn.world->machines[turn.slot].machine : NULL;
+
+    if (machine != NULL && machine->in_turn && machine->process == node)
+        node_process_step(machine, __real_node_breathe);
+    else
+        __real_node_breathe(node);
 }

@@ -84,6 +84,21 @@ static void terminate(struct script_run *run, int slot)
     world_ask_to_stop(run->world, slot);
 }
 
+/* work NODE TIME */
+static bool work(struct script_run *run)
+{
+    struct machine_work given = { .look_ns = run->plan.config.heartbeat_ms * MS_NS / 4 };
+    int slot;
+
+    if (!workload_has(&run->plan.workload, FEATURE_LONG_WORK))
+        return script_mistake(run, "the setting `long-work` before it");
+    if (!script_want_node(run, &slot) || !script_want_time(run, &given.ns) || !script_want_end(run))
+        return false;
+    if (!run->is_check)
+        machine_give_work(machine_of(run, slot), &given);
+    return true;
+}
+
 static bool kill_nodes(struct script_run *run)
 {
     return each(run, true, kill_one);
@@ -660,28 +675,14 @@ script_command *script_find_fault(const char *word)
         const char *word;
         script_command *command;
     } faults[] = {
-        { "kill", kill_nodes },
-        { "power", power },
-        { "start", start },
-        { "move", move },
-        { "term", term }, /* SIGTERM */
-        { "pause", pause_nodes },
-        { "resume", resume },
-        { "crash", crash },
-        { "tear", tear },
-        { "wall", wall },
-        { "clock", set_clock },
-        { "cut", cut },
-        { "isolate", isolate },
-        { "heal", heal },
-        { "disk", disk_command },
-        { "descriptors", descriptors },
-        { "memory", memory },
-        { "names", names },
-        { "snapshot", script_snapshot },
-        { "thin", thin },
-        { "far", far },
-        { "times", times },
+        { "kill", kill_nodes },   { "power", power },     { "start", start },
+        { "move", move },         { "term", term }, /* SIGTERM */
+        { "pause", pause_nodes }, { "resume", resume },   { "crash", crash },
+        { "tear", tear },         { "wall", wall },       { "clock", set_clock },
+        { "cut", cut },           { "isolate", isolate }, { "heal", heal },
+        { "disk", disk_command }, { "work", work },       { "descriptors", descriptors },
+        { "memory", memory },     { "names", names },     { "snapshot", script_snapshot },
+        { "thin", thin },         { "far", far },         { "times", times },
     };
 
     for (size_t i = 0; i < sizeof faults / sizeof faults[0]; i++)

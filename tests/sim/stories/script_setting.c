@@ -144,6 +144,12 @@ static bool set_log_tail_bytes(struct script_run *run)
     return set_bytes(run, &run->plan.config.limits.log_tail_bytes);
 }
 
+static bool set_long_work(struct script_run *run)
+{
+    run->plan.workload.features |= FEATURE_LONG_WORK;
+    return script_want_end(run);
+}
+
 script_command *script_find_setting(const char *word)
 {
     static const struct {
@@ -158,6 +164,7 @@ script_command *script_find_setting(const char *word)
         { "flush", set_flush },
         { "reads", set_reads },
         { "forward", set_forward },
+        { "long-work", set_long_work },
         { "uncommitted-bytes", set_uncommitted_bytes },
         { "segment-bytes", set_segment_bytes },
         { "batch-bytes", set_batch_bytes },
