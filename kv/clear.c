@@ -28,6 +28,7 @@ void kv_empty_slot(struct kv *kv, uint32_t slot)
     uint64_t cursor = 0;
 
     while (table->keys > 0) {
+        memory_step(&kv->memory);
         uint32_t item = ITEM_NONE;
         uint64_t next = table_scan(table, &kv->items, cursor, note, &item);
         if (item != ITEM_NONE)

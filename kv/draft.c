@@ -65,6 +65,7 @@ void kv_draft_begin(struct kv_draft *draft, const struct kv *kv, uint64_t clock_
 
     assert(!draft->has_begun && clock_ms >= LONG_DEAD_MS);
     draft->has_begun = true;
+    draft->pages_bytes = kv->items.pages->memory.bytes;
     for (uint32_t i = 0; i < KV_DATABASES; i++) {
         draft->parts[i].kv = kv_database(kv, i);
         draft->parts[i].own = kv_database_of(draft->own, i);
@@ -83,6 +84,20 @@ void kv_draft_end(struct kv_draft *draft)
     for (uint32_t i = 0; draft->has_begun && i < KV_DATABASES; i++)
         forget_keys(&draft->parts[i]);
     draft->has_begun = false;
+}
+
+struct kv_draft_bytes kv_draft_bytes(const struct kv_draft *draft)
+{
+    const struct store *own = draft->own->store;
+    const uint64_t pages = draft->own->items.pages->memory.bytes;
+    struct kv_draft_bytes bytes = {
+        .keys = own->memory.bytes,
+        .pages = pages > draft->pages_bytes ? pages - draft->pages_bytes : 0,
+    };
+
+    for (uint32_t i = 0; i < own->database_count; i++)
+        bytes.keys += own->databases[i].memory.bytes;
+    return bytes;
 }
 
 /* -- Calls ------------------------------------------------------------------------------------- */
@@ -117,9 +132,11 @@ static void note_keys(struct kv_draft *draft, const struct kv_call *call, bool a
     struct kv_argument argument;
     size_t offset = 0;
 
-    for (uint32_t i = 0; kv_call_next(call, &offset, &argument); i++)
+    for (uint32_t i = 0; kv_call_next(call, &offset, &argument); i++) {
+        memory_step(&draft->own->memory);
         if (kv_call_has_key_at(call, i))
             note_key(&draft->parts[job_database(call, i)], &argument, are_new);
+    }
 }
 
 uint64_t kv_draft_version(struct kv_draft *draft, uint32_t database, const struct kv_argument *key)

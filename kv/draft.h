@@ -24,6 +24,13 @@ void kv_draft_free(struct kv_draft *draft); /* accepts NULL */
 void kv_draft_begin(struct kv_draft *draft, const struct kv *kv, uint64_t clock_ms);
 void kv_draft_end(struct kv_draft *draft); /* harmless if none has begun */
 
+/* The memory that the draft holds. The store counts `pages` among its own while the draft lasts. */
+struct kv_draft_bytes {
+    uint64_t keys;  /* all that its calls have named, and their tables */
+    uint64_t pages; /* of large collections: new ones and copies, even if they were dropped again */
+};
+struct kv_draft_bytes kv_draft_bytes(const struct kv_draft *draft);
+
 /* The version of the key in that database after the calls so far; 0: no such key. */
 uint64_t kv_draft_version(struct kv_draft *draft, uint32_t database, const struct kv_argument *key);
 

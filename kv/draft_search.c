@@ -14,6 +14,7 @@ static void each_own_key(const struct draft_part *draft, kv_visit *visit, void *
     for (uint32_t slot = 0; slot < KV_SLOTS; slot++) {
         uint64_t cursor = 0;
         while ((draft->slots[slot / 64] >> slot % 64 & 1) != 0) {
+            memory_step(&draft->own->memory);
             cursor = kv_scan(draft->own, slot, cursor, visit, context);
             if (cursor == 0)
                 break;
@@ -84,6 +85,9 @@ static bool is_new(struct merge *merge, const struct kv_argument *key, const str
 {
     struct found found;
 
+    memory_steps(&merge->draft->own->memory,
+                 (FIND_STEPS_MAX - merge->glob.steps) / MEMORY_STEP_BYTES);
+    merge->glob.steps = FIND_STEPS_MAX;
     return job_scans_type(merge->call, value->type) &&
            !(job_find(merge->draft->kv, key, &found) &&
              job_scans_type(merge->call, found.item.type)) &&
@@ -145,7 +149,6 @@ static void scan(const struct draft_part *draft, const struct kv_call *call,
                                       .number = merge.found_count + merge.new_count });
     for (uint32_t i = 0; i < merge.found_count; i++)
         tell_key(&merge, &merge.found[i]);
-    merge.glob.steps = FIND_STEPS_MAX;
     if (has_new)
         each_own_key(draft, tell_new, &merge);
 }

@@ -16,6 +16,7 @@ struct draft_part {
 struct kv_draft {
     struct kv_allocator allocator;
     bool has_begun;
+    uint64_t pages_bytes; /* of the store, at the beginning */
     struct kv *own;
     struct draft_part parts[KV_DATABASES];
 };

@@ -12,6 +12,7 @@
 
 #include <stddef.h>
 #include <stdint.h>
+#include <string.h>
 
 #define STEPS_BYTES 1024u
 /* Cut longer copies, sums and writes into pieces of this size, and count each. */
@@ -42,4 +43,14 @@ static inline void steps_add(struct steps *steps)
 static inline void steps_add_bytes(struct steps *steps, size_t size)
 {
     steps_add_many(steps, 1 + size / STEPS_BYTES);
+}
+
+/* memcpy() of any size. */
+static inline void steps_copy(struct steps *steps, void *to, const void *from, size_t size)
+{
+    for (size_t at = 0; at < size; at += STEPS_PIECE_BYTES) {
+        const size_t piece = size - at < STEPS_PIECE_BYTES ? size - at : STEPS_PIECE_BYTES;
+        memcpy((uint8_t *)to + at, (const uint8_t *)from + at, piece);
+        steps_add_bytes(steps, piece);
+    }
 }

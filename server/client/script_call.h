@@ -9,10 +9,13 @@
  *
  *     LOAD        source
  *     EXISTS      hash…
- *     FLUSH */
+ *     FLUSH
+ *
+ * KILL has no arguments, and is a REQUEST_SCRIPT: it is for the leader. */
 #pragma once
 
 #include "kv/call.h"
+#include "server/client/request.h"
 
 enum script_opcode {
     SCRIPT_RUN = 1024,
@@ -20,5 +23,14 @@ enum script_opcode {
     SCRIPT_LOAD,
     SCRIPT_EXISTS,
     SCRIPT_FLUSH,
+    SCRIPT_KILL,
 };
 #define SCRIPT_READS_ONLY 0x0001u
+
+/* The answer to a write behind a long script. */
+#define SCRIPT_BUSY "BUSY a script has run for more than 5 s: try again later, or use SCRIPT KILL"
+
+static inline bool script_is_kill(const struct request *request)
+{
+    return request->type == REQUEST_SCRIPT && (int)request->call.opcode == SCRIPT_KILL;
+}

@@ -14,6 +14,7 @@
 
 #include "server/client/field.h"
 #include "server/client/foreign.h"
+#include "server/client/script_call.h"
 #include "server/client/text_operator.h"
 
 #define LINE_WINDOW (TEXT_LINE_SIZE_MAX + 2)
@@ -593,6 +594,9 @@ struct reply text_reply_of(const struct kv_answer *pieces)
         memcmp(pieces->bytes, "NOPERM ", 7) == 0)
         return (struct reply){ REPLY_ERROR, REPLY_REFUSED,
                                .text = "the rights of this user have changed meanwhile" };
+    if (pieces->type == KV_ANSWER_REFUSAL && pieces->size > 5 &&
+        memcmp(pieces->bytes, "BUSY ", 5) == 0)
+        return (struct reply){ REPLY_ERROR, REPLY_BUSY, .text = &SCRIPT_BUSY[sizeof "BUSY"] };
     reply.type = REPLY_ERROR;
     reply.error = REPLY_NOT_FOUND;
     if (pieces->type == KV_ANSWER_NUMBER && reply.version > 0)

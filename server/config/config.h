@@ -46,6 +46,7 @@ struct config_limits {
     uint32_t output_bytes;        /* OutputBytes: unread replies of one connection */
     uint64_t client_memory_bytes; /* ClientMemoryBytes: buffers of all connections in total */
     uint32_t request_timeout_ms;  /* RequestTimeoutMs: from a request's first byte to its last */
+    uint32_t script_ms;           /* ScriptMs: the longest script, by the clock */
     uint64_t uncommitted_bytes;   /* UncommittedBytes: entries proposed and not yet committed */
     uint32_t batch_bytes;         /* BatchBytes: the writes of one turn, or one larger command */
     uint64_t store_bytes;         /* StoreBytes: memory of the store */

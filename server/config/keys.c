@@ -389,6 +389,7 @@ static const struct key limit_keys[] = {
     LIMIT("OutputBytes", output_bytes, 64 * MIB, 1 * MIB, 2 * GIB),
     LIMIT("ClientMemoryBytes", client_memory_bytes, 1 * GIB, 1 * MIB, 32 * TIB),
     LIMIT("RequestTimeoutMs", request_timeout_ms, 30000, 100, 3600000),
+    LIMIT("ScriptMs", script_ms, 60000, 100, 86400000),
     LIMIT("UncommittedBytes", uncommitted_bytes, 64 * MIB, 1 * MIB, 1 * TIB),
     LIMIT("BatchBytes", batch_bytes, 1 * MIB, 64 * KIB, 16 * MIB),
     LIMIT("StoreBytes", store_bytes, 4 * GIB, 1 * MIB, 60 * GIB),

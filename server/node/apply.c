@@ -334,7 +334,7 @@ bool node_apply(struct node *node)
 static bool may_expire(const struct node *node)
 {
     return node->kv != NULL && node->raft.role == RAFT_LEADER &&
-           node->raft.transfer_to == RAFT_NODE_NONE &&
+           node->raft.transfer_to == RAFT_NODE_NONE && !node_runs_long_script(node) &&
            storage_room(node->storage, ENTRY_HEADER_SIZE, false);
 }
 

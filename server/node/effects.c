@@ -71,7 +71,8 @@ void node_keep_own_entry(struct node *node, enum entry_kind kind, uint8_t *bytes
         .kind = (uint16_t)kind,
         .term = node->raft.term,
         .index = node->raft.last_index,
-        .clock_ms = log_clock_next_ms(&node->clock, node->now_ns),
+        .clock_ms =
+            node->entry_ms != 0 ? node->entry_ms : log_clock_next_ms(&node->clock, node->now_ns),
         .count = count,
     };
     if (node->large.is_taken && bytes == node->large.shared->bytes)
@@ -178,6 +179,8 @@ static void carry_out(struct node *node, const struct raft_event *event,
 {
     const struct raft_effects *effects = &node->effects;
 
+    if (effects->role_changed || node->raft.transfer_to != RAFT_NODE_NONE)
+        node_interrupt_script(node);
     if (effects->role_changed && event->type == RAFT_APPEND)
         node_depose(node); /* the entries may replace ours */
     if (effects->save_vote)
@@ -259,6 +262,7 @@ uint64_t node_propose(struct node *node, enum entry_kind kind, uint8_t *bytes, s
 {
     struct raft_event event = { .type = RAFT_PROPOSE };
 
+    assert(!node_runs_long_script(node));
     if (node->raft.commit_index == node->raft.last_index && !node->commits.are_stalled)
         node->commits.moved_ns = node->now_ns; /* a flush in this turn may take long */
     node_step(node, &event, NULL);

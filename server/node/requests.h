@@ -11,6 +11,7 @@
 #include "server/node/requests/forward.h"
 #include "server/node/requests/group_commit.h"
 #include "server/node/requests/large_write.h"
+#include "server/node/requests/long_script.h"
 #include "server/node/requests/outcomes.h"
 #include "server/node/requests/readers.h"
 #include "server/node/requests/reads.h"

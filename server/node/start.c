@@ -321,6 +321,7 @@ void node_free(struct node *node)
     node_snapshot_stop(node);
     node_transfer_stop(node);
     storage_close(node->storage);
+    node_long_script_release(node);
     kv_free(node->kv);
     kv_free(node->old_kv);
     node_waiting_release(&node->waiting);

@@ -101,9 +101,11 @@ struct node {
     struct node_address address;
 
     struct log_clock clock;
+    uint64_t entry_ms; /* the log clock of the entry that is being proposed; 0: the present */
     struct node_waiting waiting;
     struct node_large large;
     struct node_scripts scripts;
+    struct node_long_script long_script;
     struct node_group group;
     struct node_disk disk;
     struct node_memory memory;

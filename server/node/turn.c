@@ -140,7 +140,8 @@ static bool is_behind(const struct node *node)
 static void wait_for_events(struct node *node)
 {
     bool is_busy = peers_busy(node->peers) || clients_busy(node->clients) || is_behind(node) ||
-                   node_admin_is_busy(node) || node_scripts_are_busy(node) || node->disk.is_busy ||
+                   node_admin_is_busy(node) || node_scripts_are_busy(node) ||
+                   node_long_script_is_due(node) || node->disk.is_busy ||
                    node->memory.is_returned || node->old_kv != NULL ||
                    (node->kv != NULL && kv_has_cleared(node->kv));
 

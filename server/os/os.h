@@ -37,8 +37,6 @@ static inline bool os_address_equal(const struct os_address *one, const struct o
  * os_count_suspension() changes that; call it before creating timers. */
 uint64_t os_now_ns(struct os *os);
 void os_count_suspension(struct os *os);
-/* The processor time that this thread has used. Takes up to 10 µs on virtual machines. */
-uint64_t os_processor_ns(struct os *os);
 /* The time since 1970, for log lines and for Unix times from users. */
 uint64_t os_wall_us(struct os *os);
 static inline uint64_t os_wall_ms(struct os *os)
@@ -72,6 +70,19 @@ void os_prefault(struct os *os, void *bytes, size_t size);
  * free() returns nothing but large blocks. Otherwise the one call that frees the last block after a
  * large free range would return all of it: 320 MB in 17 ms. */
 bool os_return_memory(struct os *os);
+
+/* -- Stacks ------------------------------------------------------------------------------------ */
+
+/* A function with a stack of its own, in this thread: it can pause at any depth, and go on later.
+ * os_stack_run() begins or continues it, until it calls os_stack_pause() or returns; true: it has
+ * returned. A process has one at a time. */
+#define OS_STACK_BYTES (8u << 20)
+struct os_stack; /* opaque */
+/* NULL: out of memory. */
+struct os_stack *os_stack_new(struct os *os, void (*function)(void *context), void *context);
+bool os_stack_run(struct os *os, struct os_stack *stack);
+void os_stack_pause(struct os *os, struct os_stack *stack);
+void os_stack_free(struct os *os, struct os_stack *stack);
 
 /* -- Waiting ----------------------------------------------------------------------------------- */
 

@@ -24,6 +24,7 @@
 #include <unistd.h>
 
 #include "server/os/calls.h"
+#include "server/os/stack.h"
 
 #define EVENTS_MAX 512 /* of one epoll_wait; the next one returns the rest */
 #define LOG_SLOW_NS 1000000u
@@ -97,12 +98,6 @@ static uint64_t read_clock(clockid_t clock)
 uint64_t os_now_ns(struct os *os)
 {
     return read_clock(os->clock);
-}
-
-uint64_t os_processor_ns(struct os *os)
-{
-    (void)os;
-    return read_clock(CLOCK_THREAD_CPUTIME_ID);
 }
 
 uint32_t os_process_id(struct os *os)
@@ -212,6 +207,32 @@ bool os_return_memory(struct os *os)
     *block = os->returning;
     os->returning = block;
     return true;
+}
+
+/* -- Stacks ------------------------------------------------------------------------------------ */
+
+struct os_stack *os_stack_new(struct os *os, void (*function)(void *context), void *context)
+{
+    (void)os;
+    return stack_new(function, context);
+}
+
+bool os_stack_run(struct os *os, struct os_stack *stack)
+{
+    (void)os;
+    return stack_run(stack);
+}
+
+void os_stack_pause(struct os *os, struct os_stack *stack)
+{
+    (void)os;
+    stack_pause(stack);
+}
+
+void os_stack_free(struct os *os, struct os_stack *stack)
+{
+    (void)os;
+    stack_free(stack);
 }
 
 /* -- Waiting ----------------------------------------------------------------------------------- */

@@ -2,30 +2,19 @@
 
 #include <stddef.h>
 
-/* `until_ns` is over. */
-static bool has_time_left(struct script_budget *budget, uint64_t now_ns)
-{
-    if (budget->processor_ns == NULL || now_ns > budget->last_ns)
-        return false;
-    uint64_t used_ns = budget->processor_ns(budget->context);
-    if (budget->processor_until_ns == 0)
-        budget->processor_until_ns = used_ns + budget->processor_max_ns;
-    if (used_ns >= budget->processor_until_ns)
-        return false;
-    budget->until_ns = now_ns + (budget->processor_until_ns - used_ns);
-    return true;
-}
+const char script_too_slow[] = "ERR the script has taken too long";
 
 bool script_look(struct script_budget *budget)
 {
-    if (budget->reached != NULL)
+    if (budget->reached != NULL || budget->now_ns(budget->context) <= budget->until_ns)
+        return budget->reached == NULL;
+    if (budget->pause == NULL) {
+        budget->reached = script_too_slow;
         return false;
-    uint64_t now_ns = budget->now_ns(budget->context);
-    if (budget->steps > SCRIPT_STEPS_MAX)
-        budget->reached = "ERR the script has taken more than 20 million steps, the limit";
-    else if (now_ns > budget->until_ns && !has_time_left(budget, now_ns))
-        budget->reached = "ERR the script has taken too long: the limit is HeartbeatMs";
-    return budget->reached == NULL;
+    }
+    budget->is_late = true;
+    budget->on_late(budget->context);
+    return true;
 }
 
 bool script_spend(struct script_budget *budget, uint64_t steps)
@@ -35,4 +24,13 @@ bool script_spend(struct script_budget *budget, uint64_t steps)
     budget->steps += steps;
     return budget->steps / SCRIPT_STEPS_A_LOOK == before ? budget->reached == NULL
                                                          : script_look(budget);
+}
+
+bool script_spend_or_pause(struct script_budget *budget, uint64_t steps)
+{
+    if (script_spend(budget, steps) && budget->is_late) {
+        budget->is_late = false;
+        budget->pause(budget->context);
+    }
+    return budget->reached == NULL;
 }

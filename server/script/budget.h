@@ -1,12 +1,12 @@
-/* The limits of a program: one script, or all scripts of a transaction.
+/* The time of a program: one script, or all scripts of a transaction.
  *
  * Code that works for the program counts its work afterwards, in steps of a few nanoseconds: the
- * interpreter its instructions, allocations and long texts, the host its work for redis.call(). The
- * clock is checked every SCRIPT_STEPS_A_LOOK steps. So no long work goes unchecked, and a program
- * that does almost nothing is not ended because the system has suspended the node.
+ * interpreter its instructions, allocations and long texts, the host the answers to redis.call(). The
+ * clock is checked every SCRIPT_STEPS_A_LOOK steps, so no long work goes unchecked.
  *
- * Time is that of the processor, so that a busy machine ends no program that an idle one would not.
- * Reading that clock can take 10 µs. So it is first read when a program has run for a while.
+ * When its time is up, a program ends; or, if it runs in slices, pauses at the next place that
+ * allows it: between two instructions or commands, or in a library function. Never within a command,
+ * or while Lua allocates.
  *
  * A program that has reached a limit must end, and none of its changes may take effect. */
 #pragma once
@@ -14,25 +14,30 @@
 #include <stdbool.h>
 #include <stdint.h>
 
-#define SCRIPT_STEPS_MAX 20000000u
-#define SCRIPT_STEPS_A_LOOK 1000u
+#define SCRIPT_STEPS_A_LOOK 1024u
 /* How many bytes can be copied or read in one step. */
 #define SCRIPT_BYTES_A_STEP 64u
 
 struct script_budget {
     uint64_t (*now_ns)(void *context);
-    uint64_t (*processor_ns)(void *context); /* used by this thread; NULL: only now_ns() counts */
+    /* Both NULL: the program ends at `until_ns`, with script_too_slow. Otherwise on_late() is called
+     * at each look after that, until the program can pause. pause() returns when it is to go on,
+     * with another `until_ns`, or is to end. */
+    void (*on_late)(void *context);
+    void (*pause)(void *context);
     void *context;
-    uint64_t until_ns;           /* by now_ns(): when the processor's time is read next */
-    uint64_t processor_max_ns;   /* to use from the first reading on */
-    uint64_t last_ns;            /* by now_ns(): the end in any case */
-    uint64_t processor_until_ns; /* 0: not yet read */
-    uint64_t steps;              /* used so far */
-    uint32_t answer_bytes;       /* the longest answer of a script: at most KV_VALUE_SIZE_MAX */
-    const char *reached;         /* the limit reached, as an error of Redis; or NULL */
+    uint64_t until_ns;
+    bool is_late;          /* it pauses as soon as it can */
+    uint64_t steps;        /* used so far */
+    uint32_t answer_bytes; /* the longest answer of a script */
+    const char *reached;   /* the limit reached, as an error of Redis; or NULL */
 };
+
+extern const char script_too_slow[];
 
 /* Counts work. False: the program has reached a limit. */
 bool script_spend(struct script_budget *budget, uint64_t steps);
+/* The same at a place where the program may pause. */
+bool script_spend_or_pause(struct script_budget *budget, uint64_t steps);
 /* Checks the clock, for work that was not counted. False: the program has reached a limit. */
 bool script_look(struct script_budget *budget);

@@ -14,6 +14,7 @@
 #include "server/script/state.h"
 
 #define QUOTED_BYTES_MAX (1u << 20)
+#define TEXTS_A_COUNT 16u
 #define NS_PER_SECOND 1e9
 
 static const char library_key[] = "library", globals_key[] = "globals";
@@ -192,6 +193,7 @@ const char *scripts_lack(void)
 
 #ifdef SCRIPT_HAS_CJSON
 #define DEPTH_MAX 1000
+#define ENCODED_BYTES_MAX (32u << 20)
 #define NUMBER_SIZE 16 /* also stands for the work */
 
 /* Measures the result of cjson.encode() in advance. Tables that contain each other many times, and
@@ -205,9 +207,9 @@ struct measured {
 static void add_size(struct measured *measured, size_t more)
 {
     measured->size += more;
-    if (measured->size > script_of(measured->lua)->memory_max / 8)
-        script_end(measured->lua, "ERR cjson.encode() would make too long a text: the limit is "
-                                  "4 MiB, and half of ValueBytes");
+    if (measured->size > ENCODED_BYTES_MAX)
+        script_end(measured->lua,
+                   "ERR cjson.encode() would make too long a text: the limit is 32 MiB");
 }
 
 static size_t quoted_size(unsigned char byte)
@@ -375,6 +377,8 @@ static void push_texts(lua_State *lua, const struct kv_argument *texts, uint32_t
 {
     lua_createtable(lua, (int)count, 0);
     for (uint32_t i = 0; i < count; i++) {
+        if (i % TEXTS_A_COUNT == TEXTS_A_COUNT - 1)
+            script_count(lua, TEXTS_A_COUNT * script_steps_to_find(texts[i].size));
         lua_pushlstring(lua, (const char *)texts[i].bytes, texts[i].size);
         lua_rawseti(lua, -2, (int)i + 1);
     }

@@ -44,6 +44,7 @@ static size_t push_array(lua_State *lua, const uint8_t *bytes, size_t size, int6
 
     lua_createtable(lua, (int)count, 0);
     for (int i = 1; i <= count; i++) {
+        script_count(lua, 1);
         used += push_answer(lua, bytes + used, size - used);
         lua_rawseti(lua, -2, i);
     }
@@ -148,6 +149,7 @@ static size_t push_answer(lua_State *lua, const uint8_t *bytes, size_t size)
         lua_pushnumber(lua, (lua_Number)piece.number);
         break;
     case KV_ANSWER_BYTES:
+        script_count(lua, script_steps_to_find(piece.size) + piece.size / SCRIPT_BYTES_A_STEP);
         lua_pushlstring(lua, text, piece.size);
         break;
     case KV_ANSWER_ARRAY:

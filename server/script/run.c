@@ -16,8 +16,10 @@
 #include "server/script/state.h"
 
 #define INTERVAL_MAX ((int)SCRIPT_STEPS_A_LOOK)
-#define BYTES_BETWEEN_LOOKS (32u << 20)
+#define BYTES_BETWEEN_LOOKS (256u << 20)
 #define STEPS_A_VALUE 10
+/* Lua closes a large state for seconds. */
+#define FREES_A_BREATH 4096u
 #define PAGE_SIZE 4096u
 /* If earlier runs have left more than this, it is freed by two garbage collection cycles: the
  * current one, which may have counted some of it as in use, and the next. */
@@ -32,8 +34,7 @@
 #define CHUNK_BYTES 2000
 #define SOURCE_PART_SIZE 4096u
 
-const char script_out_of_memory[] =
-    "ERR the script needs too much memory: the limit is 32 MiB, and four times ValueBytes";
+const char script_out_of_memory[] = "ERR the script needs too much memory: the limit is 1 GiB";
 static const char too_long[] = "ERR a script has at most 1 MiB";
 static const char chunks_key[] = "chunks";
 static const char *const known_keys[] = { "seen", "loaded" };
@@ -70,8 +71,10 @@ void script_count(lua_State *lua, uint64_t steps)
 {
     struct scripts *scripts = script_of(lua);
 
-    if (!spend(scripts, steps))
-        script_raise(lua, scripts->script->budget->reached);
+    if (script_spend_or_pause(scripts->script->budget, steps))
+        return;
+    set_interval(scripts, 1);
+    script_raise(lua, scripts->script->budget->reached);
 }
 
 void script_count_bytes(lua_State *lua, size_t size)
@@ -103,8 +106,8 @@ static void on_count(lua_State *lua, lua_Debug *where)
     script_count(lua, (uint64_t)scripts->interval);
 }
 
-/* Writes to each page of a new block: getting memory from the system takes longer than filling it.
- * False: the time is used up. */
+/* Writes to each new page: getting memory from the system takes longer than filling it. False: the
+ * script must end. */
 static bool touch(struct scripts *scripts, uint8_t *bytes, size_t size)
 {
     for (size_t at = 0; at < size; at += PAGE_SIZE) {
@@ -122,17 +125,20 @@ static void *allocate(void *context, void *block, size_t old_size, size_t size)
     if (size == 0) {
         free(block);
         scripts->bytes -= old_size;
+        if (++scripts->frees % FREES_A_BREATH == 0 && scripts->host.breathe != NULL)
+            scripts->host.breathe(scripts->host.context);
         return NULL;
     }
     bool is_running = scripts->script != NULL, grows = size > old_size;
     if (is_running && grows &&
         (scripts->bytes + (size - old_size) > scripts->memory_max ||
-         !spend(scripts, 1 + old_size / SCRIPT_BYTES_A_STEP)))
+         !spend(scripts, script_steps_to_find(size) + old_size / SCRIPT_BYTES_A_STEP)))
         return NULL;
     void *memory = realloc(block, size);
     if (memory == NULL)
         return grows ? NULL : block; /* Lua requires that shrinking never fails */
-    if (old_size == 0 && is_running && size > PAGE_SIZE && !touch(scripts, memory, size)) {
+    if (is_running && size > old_size + PAGE_SIZE &&
+        !touch(scripts, (uint8_t *)memory + old_size, size - old_size) && old_size == 0) {
         free(memory);
         return NULL;
     }
@@ -500,11 +506,6 @@ struct scripts *scripts_new(const struct script_host *host, size_t memory_max)
         return NULL;
     }
     return scripts;
-}
-
-void scripts_change_memory(struct scripts *scripts, size_t memory_max)
-{
-    scripts->memory_max = memory_max;
 }
 
 void scripts_free(struct scripts *scripts)

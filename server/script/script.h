@@ -1,7 +1,7 @@
 /* Scripts as in Redis: Lua 5.1, with the commands of the store as redis.call().
  *
- * The interpreter has no access to the store: it passes all calls of a script to its host. A node
- * has one interpreter, and no script sees what another one has left in it. A script cannot use
+ * The interpreter has no access to the store: it passes all calls of a script to its host. Many
+ * scripts share an interpreter, and none sees what another one has left in it. A script cannot use
  * files or load code. It is ended when it reaches a limit, even within a library function; then the
  * host discards all of its changes.
  *
@@ -16,6 +16,7 @@
 #include "server/script/budget.h"
 
 #define SCRIPT_SOURCE_MAX (1u << 20) /* bytes */
+#define SCRIPT_MEMORY_MAX (1u << 30) /* as the error says */
 
 struct scripts; /* opaque */
 
@@ -33,6 +34,8 @@ struct script_host {
                  struct script_flags flags, struct buffer *answer);
     /* redis.log(): a text from the user. */
     void (*note)(void *context, const char *text, size_t size);
+    /* May be NULL. Called now and then while much memory is freed. */
+    void (*breathe)(void *context);
     uint64_t seed; /* drawn by chance: from it, each run gets other numbers of math.random() */
 };
 
@@ -50,7 +53,6 @@ const char *scripts_lack(void);
 
 /* `memory_max`: the most bytes that the interpreter may use in total. NULL: out of memory. */
 struct scripts *scripts_new(const struct script_host *host, size_t memory_max);
-void scripts_change_memory(struct scripts *scripts, size_t memory_max);
 void scripts_free(struct scripts *scripts); /* accepts NULL */
 
 /* Appends the script's result, or its error, to `answer`. */

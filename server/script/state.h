@@ -16,7 +16,8 @@ struct scripts {
     struct script_host host;
     lua_State *lua;
     size_t bytes, memory_max; /* in use by Lua, and the limit during a run */
-    int cycles_left;          /* garbage collection cycles: see scripts_clean() */
+    uint32_t frees;
+    int cycles_left; /* garbage collection cycles: see scripts_clean() */
 
     /* The current run. */
     const struct script *script; /* NULL: none */
@@ -34,8 +35,8 @@ struct scripts {
 
 struct scripts *script_of(lua_State *lua);
 
-/* A library function has done so much work without a Lua instruction. Ends the script if it has
- * reached a limit. */
+/* A library function has done so much work without a Lua instruction. The script may pause
+ * here, and ends if it has reached a limit. */
 void script_count(lua_State *lua, uint64_t steps);
 /* A library function is about to process the value on top of the stack: a table may have far more
  * slots than fields. */
@@ -44,6 +45,12 @@ void script_count_value(lua_State *lua);
  * text. */
 #define SCRIPT_PART_SIZE 65536u
 void script_count_bytes(lua_State *lua, size_t size);
+/* The steps to make a text of this size. Lua 5.1 hashes only a sample of a text of 32 bytes or more,
+ * and then compares it with all that have the same sample, which may be a million. */
+static inline uint64_t script_steps_to_find(size_t size)
+{
+    return size < 32 ? 1 : 32;
+}
 void script_end(lua_State *lua, const char *limit);
 extern const char script_out_of_memory[]; /* a limit */
 /* Raises an error in Redis's form: a table with `err`. */

@@ -22,11 +22,6 @@ struct scripts *scripts_new(const struct script_host *host, size_t memory_max)
     return calloc(1, sizeof(struct scripts));
 }
 
-void scripts_change_memory(struct scripts *scripts, size_t memory_max)
-{
-    (void)scripts, (void)memory_max;
-}
-
 void scripts_free(struct scripts *scripts)
 {
     free(scripts);

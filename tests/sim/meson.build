@@ -26,7 +26,7 @@ sim_lib = static_library('sim',
   'stories/script_expect.c', 'stories/script_fault.c', 'stories/script_members.c',
   'stories/script_request.c', 'stories/script_resp.c', 'stories/script_setting.c',
   'stories/script_snapshot.c', 'stories/script_talk.c', 'stories/script_words.c',
-  'stories/script_world.c',
+  'stories/script_world.c', stack_source, dependencies: ucontext_dep,
   c_args: ['-D_GNU_SOURCE'] + sim_args, include_directories: root_inc)
 
 sim_version = vcs_tag(command: ['git', '--no-optional-locks', 'describe', '--always', '--dirty'],

@@ -79,6 +79,7 @@ static void fill_config(struct config *config, int count)
                     .output_bytes = 1 << 20,
                     .client_memory_bytes = 16 << 20,
                     .request_timeout_ms = 10000,
+                    .script_ms = 60000,
                     .uncommitted_bytes = 1 << 20,
                     .batch_bytes = 64 << 10,
                     .store_bytes = 16 << 20,

@@ -194,6 +194,7 @@ static void draw_limits(struct plan *plan, struct random *random)
         .output_bytes = 1 << 20,
         .client_memory_bytes = 16 << 20,
         .request_timeout_ms = 10000,
+        .script_ms = 60000,
         .uncommitted_bytes = 8 << 20,
         .batch_bytes = 256 * 1024,
         .store_bytes = 64 << 20,
@@ -351,11 +352,11 @@ static void make_heavy(struct plan *plan, struct random *random)
 
 static uint32_t feature_per_mille(uint32_t feature)
 {
-    return feature == FEATURE_FULL_STORE ? 100 : feature == FEATURE_LONG_WORK ? 200 : 600;
+    return feature == FEATURE_FULL_STORE ? 100 : feature >= FEATURE_LONG_WORK ? 200 : 600;
 }
 
 /* One run in four has the text protocol alone, and one in eight has all features. Any two meet in a third of the
- * runs. A full store refuses much, and comes less often. */
+ * runs. A full store refuses much, and long work holds up the rest: they come less often. */
 static uint32_t draw_features(struct random *random)
 {
     const uint64_t kind = random_below(random, 8);
@@ -366,7 +367,8 @@ static uint32_t draw_features(struct random *random)
             features |= feature;
     if (kind >= 6)
         features &= FEATURE_EXPIRY | FEATURE_TLS;
-    return features & FEATURE_FULL_STORE ? features | FEATURE_PIPELINES : features;
+    return features & (FEATURE_FULL_STORE | FEATURE_LONG_SCRIPTS) ? features | FEATURE_PIPELINES
+                                                                  : features;
 }
 
 /* The clients that speak RESP. */

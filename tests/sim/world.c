@@ -360,6 +360,19 @@ static void check_deadline(struct world *world, struct world_machine *node)
                    node->machine.slot, node->late_turns);
 }
 
+/* S39 */
+static void check_script(struct world *world, const struct machine *machine)
+{
+    const struct raft *raft = machine->type->raft(machine->process);
+
+    if (!node_process_runs_script(machine))
+        oracle_runs_no_script(world->oracle, machine->slot);
+    else if (raft->role != RAFT_LEADER ||
+             raft->last_index != machine->type->applied(machine->process))
+        trace_fail(world->trace, "S39",
+                   "node %d runs a long script, and its store is about to change", machine->slot);
+}
+
 static void after_turn(void *context, struct machine *machine)
 {
     struct world *world = context;
@@ -371,6 +384,7 @@ static void after_turn(void *context, struct machine *machine)
     holder(machine)->has_log |= type->raft(machine->process)->durable_index > 0;
     directories_check(world, machine->slot);
     check_deadline(world, holder(machine));
+    check_script(world, machine);
     faults_after_turn(world, machine->slot);
 }
 

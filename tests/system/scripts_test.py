@@ -193,7 +193,7 @@ def what_a_script_may_not_call_is_logged(build):
 
 def what_reaches_a_limit_is_logged(build):
     """By the node that finds it, and also if the command was refused for a mistake before."""
-    limits = {"ValueBytes": 65536, "OutputBytes": 1 << 20, "StoreBytes": 16 << 20}
+    limits = {"ScriptMs": 100, "ValueBytes": 65536, "OutputBytes": 1 << 20, "StoreBytes": 16 << 20}
     with Cluster(build, 3, config=CALM, limits=limits) as cluster:
         leader = cluster.start()
         follower = cluster.followers()[0]
@@ -263,9 +263,7 @@ def no_script_knows_of_a_death_before_the_log_does(build):
 
 
 def those_that_run_together_share_their_limits(build):
-    """They have half a second: a busy machine takes longer for 4 MB than the usual 50 ms."""
-    timing = {"HeartbeatMs": 500, "ElectionMinMs": 1000, "ElectionMaxMs": 1000}
-    with Cluster(build, 1, timing, limits={"OutputBytes": 4 << 20}) as cluster:
+    with Cluster(build, 1, limits={"OutputBytes": 4 << 20}) as cluster:
         cluster.start()
         with Resp(cluster.nodes[0].client_port, timeout=patience(20)) as client:
             source = "redis.call('SET', KEYS[1], 'x') return redis.call('INCR', KEYS[1])"
@@ -280,13 +278,6 @@ def those_that_run_together_share_their_limits(build):
             grown = rss_bytes(cluster.nodes[0].pid) - before
             check(grown < 10_000_000, f"memory for a long request is given back: {grown} bytes are left")
 
-            client.value("MULTI")
-            for _ in range(40):
-                client.value("EVAL", "while true do end", 0)
-            began = time.monotonic()
-            check(client.ask("EXEC").startswith(b"-ERR the script has taken "), "they have reached a limit")
-            check(time.monotonic() - began < patience(1), "and share that of one")
-
             client.value("SET", "large", b"x" * 1_000_000)
             client.value("MULTI")
             client.value("EVAL", "return redis.call('INCR', 'n')", 0)
@@ -296,9 +287,6 @@ def those_that_run_together_share_their_limits(build):
             check(client.value("GET", "n") is None, "and has done nothing")
 
 
-ENDLESS = "redis.pcall('SET', KEYS[1], 'x') while true do end"
-MANY = "for i = 1, 65536 do redis.pcall('SET', i, 'x') end"
-COUNT = "for i = 1, 1000 do redis.call('BITCOUNT', KEYS[1]) end"
 LONG_CALLS = """
 local values = redis.call('MGET', unpack(KEYS))
 return {#values, values[1500], values[1501], values[1502], redis.call('EXISTS', unpack(KEYS)),
@@ -313,20 +301,19 @@ until cursor == '0'
 return count"""
 
 
-def limits_count_what_was_done(build):
-    # time is no limit here: so this does not depend on the machine
-    with Cluster(build, 1, {"HeartbeatMs": 10000, "ElectionMinMs": 20000, "ElectionMaxMs": 20000}) as cluster:
+def a_transaction_has_the_time_of_one_script(build):
+    with Cluster(build, 1, limits={"ScriptMs": 200}) as cluster, Resp(cluster.start().client_port, patience(20)) as client:
+        work = "local start = os.clock() while os.clock() < start + 0.1 do end"
+        answers = client.ask_all([["MULTI"], ["SET", "k", "x"], *[["EVAL", work, 0]] * 3, ["EXEC"]])
+        check(b"ScriptMs" in answers[-1], f"its scripts reach the limit together: {answers[-1]}")
+        check(client.value("GET", "k") is None, "and it has done nothing")
+
+
+def scripts_do_much_with_one_call(build):
+    with Cluster(build, 1) as cluster:
         cluster.start()
         with Resp(cluster.nodes[0].client_port, timeout=patience(20)) as client:
-            client.value("SET", "kept", 1)
-            check(b"20 million steps" in client.ask("EVAL", ENDLESS, 1, "k"), "an endless script reaches a limit")
-            check(b"65536 commands, keys and values" in client.ask("EVAL", MANY, 0), "so does one that writes too much")
-            client.ask_all([["MULTI"], ["SET", "k", "x"], ["EVAL", ENDLESS, 1, "k"]])
-            check(b"20 million steps" in client.ask("EXEC"), "and a transaction with it")
-            check(client.value("KEYS", "*") == [b"kept"], "whatever has reached a limit has done nothing")
-
             client.value("SETBIT", "page", 7_999_999, 1)
-            check(b"20 million steps" in client.ask("EVAL", COUNT, 1, "page"), "what commands do is work too")
             fields = "for i = 1, 100 do redis.call('BITFIELD', KEYS[1], 'INCRBY', 'u8', 80 * i, 1) end return 1"
             check(client.ask("EVAL", fields, 1, "page") == b":1\r\n", "a long value is copied once for all fields")
 
@@ -361,5 +348,6 @@ run(no_update_is_lost, a_lock_outlives_its_leader, a_script_is_refused_while_not
     scripts_take_turns_at_uncommitted_bytes, requests_can_be_told_apart,
     what_a_script_may_not_call_is_logged, what_reaches_a_limit_is_logged,
     who_waits_for_a_script_does_not_spin, no_script_knows_of_a_death_before_the_log_does,
-    those_that_run_together_share_their_limits, limits_count_what_was_done, a_write_with_an_id_counts_once,
+    those_that_run_together_share_their_limits, a_transaction_has_the_time_of_one_script, scripts_do_much_with_one_call,
+    a_write_with_an_id_counts_once,
     seconds=90)

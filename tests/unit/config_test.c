@@ -84,6 +84,7 @@ START_TEST(a_short_file_gets_the_defaults)
     ck_assert_uint_eq(config.limits.output_bytes, 67108864);
     ck_assert_uint_eq(config.limits.client_memory_bytes, 1073741824);
     ck_assert_uint_eq(config.limits.request_timeout_ms, 30000);
+    ck_assert_uint_eq(config.limits.script_ms, 60000);
     ck_assert_uint_eq(config.limits.uncommitted_bytes, 67108864);
     ck_assert_uint_eq(config.limits.batch_bytes, 1048576);
     ck_assert_uint_eq(config.limits.store_bytes, 4294967296);
@@ -485,6 +486,7 @@ static const struct {
     { "OutputBytes", 1048576, 2147483648 },
     { "ClientMemoryBytes", 1048576, 35184372088832 },
     { "RequestTimeoutMs", 100, 3600000 },
+    { "ScriptMs", 100, 86400000 },
     { "UncommittedBytes", 1048576, 1099511627776 },
     { "BatchBytes", 65536, 16777216 },
     { "StoreBytes", 1048576, 64424509440 },

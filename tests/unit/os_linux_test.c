@@ -13,6 +13,7 @@
 #include <netinet/in.h>
 #include <netinet/tcp.h>
 #include <poll.h>
+#include <setjmp.h>
 #include <signal.h>
 #include <stddef.h>
 #include <stdio.h>
@@ -66,15 +67,49 @@ START_TEST(clocks_and_chance)
 }
 END_TEST
 
-START_TEST(waiting_takes_no_processor_time)
-{
-    struct os *os = os_new();
-    uint64_t before = os_now_ns(os), used = os_processor_ns(os);
+struct climb {
+    struct os *os;
+    struct os_stack *stack;
+    int depth;
+    jmp_buf top;
+};
 
-    ck_assert_int_eq(poll(NULL, 0, 20), 0);
-    ck_assert_uint_gt(os_processor_ns(os), used);
-    ck_assert_uint_lt(os_processor_ns(os) - used, os_now_ns(os) - before - 10 * MS);
-    os_linux_free(os);
+/* Takes half of the stack, and pauses on the way. It leaves as errors of Lua do. */
+static int descend(struct climb *climb, int depth)
+{
+    volatile char frame[OS_STACK_BYTES / 64];
+
+    frame[0] = frame[sizeof frame - 1] = (char)depth;
+    climb->depth = depth;
+    os_stack_pause(climb->os, climb->stack);
+    if (depth == 32)
+        longjmp(climb->top, 1);
+    return depth < 32 ? descend(climb, depth + 1) + frame[0] : 0;
+}
+
+static void climb_down(void *context)
+{
+    struct climb *climb = context;
+
+    if (setjmp(climb->top) == 0)
+        (void)descend(climb, 1);
+}
+
+/* The first stack is freed in the middle, and the second may get its place. */
+START_TEST(a_function_pauses_at_any_depth_of_its_stack)
+{
+    struct climb climb = { .os = os_new() };
+
+    for (int last = 16; last <= 32; last += 16) {
+        climb.stack = os_stack_new(climb.os, climb_down, &climb);
+        for (int depth = 1; depth <= last; depth++) {
+            ck_assert(!os_stack_run(climb.os, climb.stack));
+            ck_assert_int_eq(climb.depth, depth);
+        }
+        ck_assert(last < 32 || os_stack_run(climb.os, climb.stack));
+        os_stack_free(climb.os, climb.stack);
+    }
+    os_linux_free(climb.os);
 }
 END_TEST
 
@@ -1342,7 +1377,7 @@ int main(void)
     TCase *system = tcase_create("system");
     tcase_set_timeout(system, 30);
     tcase_add_test(system, clocks_and_chance);
-    tcase_add_test(system, waiting_takes_no_processor_time);
+    tcase_add_test(system, a_function_pauses_at_any_depth_of_its_stack);
     tcase_add_test(system, memory_is_there_before_it_is_written);
     tcase_add_test(system, much_memory_comes_in_large_pages);
     tcase_add_test(system, growth_that_is_expected_has_its_memory_at_once);

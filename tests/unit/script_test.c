@@ -18,8 +18,8 @@ struct host {
     bool keeps_budget; /* of the script before */
     char value[64];
     char noted[64];
-    uint64_t clock_ns, processor_ns; /* of tests that set them */
-    int calls;
+    uint64_t clock_ns; /* of tests that set it */
+    int calls, looks, pauses, breaths;
 };
 
 static bool is(const struct kv_argument *argument, const char *word)
@@ -55,10 +55,7 @@ static void call(void *context, const struct kv_argument *arguments, uint32_t co
         answer_put(answer, &(struct kv_answer){ .type = KV_ANSWER_NUMBER, .number = 8 });
     } else if (is(&arguments[0], "work")) {
         host->clock_ns += 10 * MS;
-        host->processor_ns += 10 * MS;
         (void)script_spend(&host->budget, SCRIPT_STEPS_A_LOOK);
-    } else if (is(&arguments[0], "wait")) {
-        host->clock_ns += 1000 * MS;
     } else if (is(&arguments[0], "look")) { /* ten times more at most */
         host->budget.until_ns = host->clock_ns + 10;
     } else {
@@ -92,9 +89,16 @@ static uint64_t set_ns(void *context)
     return ((struct host *)context)->clock_ns++;
 }
 
+static void breathe(void *context)
+{
+    ((struct host *)context)->breaths++;
+}
+
 static void host_start(struct host *host)
 {
-    const struct script_host functions = { .context = host, .call = call, .note = note };
+    const struct script_host functions = {
+        .context = host, .call = call, .note = note, .breathe = breathe
+    };
 
     *host = (struct host){ .budget.now_ns = now_ns };
     host->scripts = scripts_new(&functions, 32u << 20);
@@ -334,8 +338,7 @@ START_TEST(the_clock_is_looked_at_within_long_calls)
              "redis.call('look') local r = %s",
              strstr(patient[_i], "(t)") != NULL ? 100000 : 0, patient[_i]);
     answer_of(&host, source, &told);
-    ck_assert_msg(strstr(told.text, "HeartbeatMs") != NULL, "%s answers %s", patient[_i],
-                  told.text);
+    ck_assert_msg(strstr(told.text, "too long") != NULL, "%s answers %s", patient[_i], told.text);
     scripts_free(host.scripts);
 }
 END_TEST
@@ -378,7 +381,7 @@ START_TEST(the_clock_is_looked_at_while_a_source_is_read)
     host.budget = (struct script_budget){ .now_ns = set_ns, .context = &host, .until_ns = 10 };
     host.keeps_budget = true;
     answer_of(&host, source, &told);
-    ck_assert_str_eq(told.text, "!ERR the script has taken too long: the limit is HeartbeatMs");
+    ck_assert_str_eq(told.text, "!ERR the script has taken too long");
     scripts_free(host.scripts);
 }
 END_TEST
@@ -387,17 +390,14 @@ END_TEST
 static const struct {
     const char *source, *error;
 } limits[] = {
-    { "while true do pcall(redis.call, 'work') end",
-      "!ERR the script has taken too long: the limit is HeartbeatMs" },
-    { "while true do end", "!ERR the script has taken more than 20 million steps, the limit" },
+    { "while true do pcall(redis.call, 'work') end", "!ERR the script has taken too long" },
     { "local t = {} while true do t[#t + 1] = ('x'):rep(1e5) .. #t end",
-      "!ERR the script needs too much memory: the limit is 32 MiB, and four times ValueBytes" },
-    { "pcall(string.rep, 'x', 1e9)",
-      "!ERR the script needs too much memory: the limit is 32 MiB, and four times ValueBytes" },
+      "!ERR the script needs too much memory: the limit is 1 GiB" },
+    { "pcall(string.rep, 'x', 1e9)", "!ERR the script needs too much memory: the limit is 1 GiB" },
     { "return ('x'):rep(2e6)",
       "!ERR the script's answer is too long: the limit is half of OutputBytes, at most 64 MiB" },
-    { "pcall(cjson.encode, ('\\1'):rep(1e6))", "!ERR cjson.encode() would make too long a text: "
-                                               "the limit is 4 MiB, and half of ValueBytes" },
+    { "pcall(cjson.encode, ('\\1'):rep(6e6))", "!ERR cjson.encode() would make too long a text: "
+                                               "the limit is 32 MiB" },
 };
 
 START_TEST(a_limit_ends_the_script_and_is_named)
@@ -440,63 +440,93 @@ START_TEST(the_clock_is_looked_at_between_calls)
     host_start(&host);
     host.budget.now_ns = set_ns;
     answer_of(&host, "for i = 1, 30 do redis.pcall('work') end", &told);
-    ck_assert_msg(strstr(told.text, "HeartbeatMs") != NULL, "%s", told.text);
+    ck_assert_msg(strstr(told.text, "too long") != NULL, "%s", told.text);
     ck_assert_int_eq(host.calls, 10);
     scripts_free(host.scripts);
 }
 END_TEST
 
-/* The system has given the processor to others. */
-START_TEST(a_script_that_does_little_may_wait)
+/* At places where a coroutine of Lua 5.1 could not yield, too. */
+static const char *const sliced[] = {
+    "local n = 0 for i = 1, 1e5 do n = n + 1 end return n",
+    "local n = 0 pcall(function() for i = 1, 1e5 do n = n + 1 end end) return n",
+    "return select(2, ('x'):rep(1e5):gsub('x', function() end))",
+    "local t = {} for i = 1, 1e4 do t[i] = -i end table.sort(t) return -10 * t[1]",
+    "return #cjson.decode('[' .. ('1,'):rep(1e5 - 1) .. '1]')",
+};
+
+static void on_late(void *context)
+{
+    ((struct host *)context)->looks++;
+}
+
+static void go_on(void *context)
+{
+    struct host *host = context;
+
+    host->pauses++;
+    host->budget.until_ns = host->clock_ns + 5;
+}
+
+static void end_at_last(void *context)
+{
+    struct host *host = context;
+
+    go_on(host);
+    if (host->pauses == 5)
+        host->budget.reached = "ERR killed";
+}
+
+static void answer_in_slices(struct host *host, void (*pause)(void *), const char *source,
+                             struct told *told)
+{
+    host_start(host);
+    host->budget = (struct script_budget){
+        .now_ns = set_ns,
+        .on_late = on_late,
+        .pause = pause,
+        .context = host,
+        .answer_bytes = 100,
+    };
+    host->keeps_budget = true;
+    answer_of(host, source, told);
+    scripts_free(host->scripts);
+}
+
+START_TEST(a_script_in_slices_goes_on_after_each_pause)
+{
+    struct host host;
+    struct told told = { 0 };
+
+    answer_in_slices(&host, go_on, sliced[_i], &told);
+    ck_assert_str_eq(told.text, "100000");
+    ck_assert_int_gt(host.pauses, 10);
+    ck_assert_int_ge(host.looks, host.pauses);
+}
+END_TEST
+
+START_TEST(a_script_can_be_ended_in_a_pause)
+{
+    struct host host;
+    struct told told = { 0 };
+
+    answer_in_slices(&host, end_at_last, sliced[_i], &told);
+    ck_assert_str_eq(told.text, "!ERR killed");
+    ck_assert_int_eq(host.pauses, 5);
+}
+END_TEST
+
+START_TEST(the_host_breathes_while_much_is_freed)
 {
     struct host host;
     struct told told = { 0 };
 
     host_start(&host);
     host.budget.now_ns = set_ns;
-    answer_of(&host, "redis.call('wait') return redis.call('set', 'k', 'v')", &told);
-    ck_assert_str_eq(told.text, "OK");
+    answer_of(&host, "local t = {} for i = 1, 1e5 do t[i] = {} end", &told);
+    host.breaths = 0;
     scripts_free(host.scripts);
-}
-END_TEST
-
-static uint64_t processor_ns(void *context)
-{
-    return ((struct host *)context)->processor_ns;
-}
-
-/* Others have the processor, but no limit is reached unless the script has worked so long. */
-START_TEST(a_script_has_its_time_on_a_busy_machine)
-{
-    static const struct {
-        const char *source;
-        uint64_t last_ns;
-        int calls;
-    } cases[] = {
-        { "for i = 1, 9 do redis.call('wait') redis.call('work') end return 1", UINT64_MAX, 18 },
-        { "for i = 1, 99 do redis.call('wait') redis.call('work') end return 1", UINT64_MAX, 22 },
-        { "for i = 1, 9 do redis.call('wait') redis.call('work') end return 1", 5000 * MS, 10 },
-    };
-    struct host host;
-    struct told told = { 0 };
-
-    host_start(&host);
-    host.budget = (struct script_budget){
-        .now_ns = set_ns,
-        .processor_ns = processor_ns,
-        .context = &host,
-        .until_ns = MS,
-        .processor_max_ns = 100 * MS,
-        .last_ns = cases[_i].last_ns,
-        .answer_bytes = 100,
-    };
-    host.keeps_budget = true;
-    answer_of(&host, cases[_i].source, &told);
-    ck_assert_str_eq(told.text, _i == 0 ? "1"
-                                        : "!ERR the script has taken too long: the limit is "
-                                          "HeartbeatMs");
-    ck_assert_int_eq(host.calls, cases[_i].calls);
-    scripts_free(host.scripts);
+    ck_assert_int_gt(host.breaths, 10);
 }
 END_TEST
 
@@ -511,7 +541,7 @@ START_TEST(scripts_may_share_their_time)
     ck_assert_str_eq(first.text, "1");
     host.keeps_budget = true;
     answer_of(&host, "for i = 1, 6 do redis.call('work') end return 1", &second);
-    ck_assert_msg(strstr(second.text, "HeartbeatMs") != NULL, "%s", second.text);
+    ck_assert_msg(strstr(second.text, "too long") != NULL, "%s", second.text);
     scripts_free(host.scripts);
 }
 END_TEST
@@ -644,8 +674,10 @@ int main(void)
                         sizeof limits / sizeof limits[0]);
     tcase_add_test(tc, what_a_script_leaves_is_given_back_in_parts);
     tcase_add_test(tc, the_clock_is_looked_at_between_calls);
-    tcase_add_test(tc, a_script_that_does_little_may_wait);
-    tcase_add_loop_test(tc, a_script_has_its_time_on_a_busy_machine, 0, 3);
+    tcase_add_loop_test(tc, a_script_in_slices_goes_on_after_each_pause, 0,
+                        sizeof sliced / sizeof sliced[0]);
+    tcase_add_loop_test(tc, a_script_can_be_ended_in_a_pause, 0, sizeof sliced / sizeof sliced[0]);
+    tcase_add_test(tc, the_host_breathes_while_much_is_freed);
     tcase_add_test(tc, scripts_may_share_their_time);
     tcase_add_test(tc, a_script_leaves_nothing_for_the_next);
     tcase_add_test(tc, each_run_draws_other_numbers_even_after_a_seed);

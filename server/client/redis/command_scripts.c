@@ -23,7 +23,7 @@ MAKER(make_eval)
     return call_make_script(scratch, REQUEST_SCRIPT, request);
 }
 
-/* SCRIPT LOAD source | EXISTS hash… | FLUSH [SYNC | ASYNC] */
+/* SCRIPT LOAD source | EXISTS hash… | FLUSH [SYNC | ASYNC] | KILL */
 MAKER(make_script)
 {
     const struct kv_argument *word = ARGUMENT(1);
@@ -40,13 +40,17 @@ MAKER(make_script)
         opcode = SCRIPT_FLUSH;
         is_right = input->count == 2 || (input->count == 3 && (argument_is(ARGUMENT(2), "sync") ||
                                                                argument_is(ARGUMENT(2), "async")));
+    } else if (argument_is(word, "kill")) {
+        opcode = SCRIPT_KILL;
+        is_right = input->count == 2;
     } else {
-        return "ERR unknown subcommand: SCRIPT has LOAD, EXISTS and FLUSH";
+        return "ERR unknown subcommand: SCRIPT has LOAD, EXISTS, FLUSH and KILL";
     }
     if (!is_right)
         return opcode == SCRIPT_FLUSH ? "ERR SCRIPT FLUSH only support SYNC|ASYNC option"
                                       : command_error(command, scratch, command_wrong_count);
     call_begin(input, scratch, (enum kv_opcode)opcode);
     call_add_all(input, scratch, 2);
-    return call_make_script(scratch, REQUEST_SCRIPTS, request);
+    return call_make_script(scratch, opcode == SCRIPT_KILL ? REQUEST_SCRIPT : REQUEST_SCRIPTS,
+                            request);
 }

@@ -110,7 +110,7 @@ void node_level_turn(struct node *node)
         peers_refuse_older(node->peers);
     clients_set_level(node->clients, node->identity.feature_level, level_soon(node));
     if (raft->role != RAFT_LEADER || raft->transfer_to != RAFT_NODE_NONE || node->kv == NULL ||
-        !has_room(node))
+        node->long_script.stack != NULL || !has_room(node))
         return;
     if (next_level(node) > node->identity.feature_level && !is_being_raised(node)) {
         raise_level(node, next_level(node));

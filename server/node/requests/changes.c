@@ -193,7 +193,8 @@ static void try_addresses(struct node *node)
  * to catch up. */
 void node_members_turn(struct node *node)
 {
-    if (node->raft.role != RAFT_LEADER || node->phase != NODE_RUNNING)
+    if (node->raft.role != RAFT_LEADER || node->phase != NODE_RUNNING ||
+        node_runs_long_script(node))
         return;
     if (raft_leave_due(&node->raft) && storage_room(node->storage, MEMBERS_SIZE_MAX, true))
         leave_joint(node);

@@ -159,6 +159,7 @@ static void take_rest(struct node *node, struct haul *haul)
         batch.size = waiting->size - ENTRY_HEADER_SIZE;
     }
     take(node, haul, &node->scripts.ops, &scripts);
+    take(node, haul, &node->long_script.ops, &none);
     take(node, haul, &waiting->ops, &batch);
     take(node, haul, &waiting->ended, &none);
     for (int i = 0; i < NODE_ROUNDS_MAX; i++)
@@ -198,6 +199,7 @@ static void push(struct node *node, const struct haul *haul, const struct taken 
         .pos = taken->pos,
         .place = taken->place,
         .kind = (uint8_t)op->kind,
+        .losses = op->type == REQUEST_SCRIPT && node->busy_ns > op->asked_ns,
         .is_write = op->is_write,
         .noreply = op->noreply,
     };

@@ -7,6 +7,7 @@
 
 #include "server/base/deadline.h"
 #include "server/client/relay.h"
+#include "server/client/script_call.h"
 #include "server/node/state.h"
 
 /* Beyond these limits, clients are not read, and their requests wait at the connections. */
@@ -15,6 +16,9 @@
 /* Requests wait this many election time-outs for a leader. The first two elections may fail, for
  * example if the votes are split. */
 #define FORWARD_ELECTIONS 3
+/* A script goes to no further leader when so many were lost in the middle of it: it may be what has
+ * ended them. */
+#define FORWARD_LOSSES_MAX 2
 
 /* -- What waits -------------------------------------------------------------------------------- */
 
@@ -38,7 +42,7 @@ static void push(const struct node *node, struct node_lane *lane, struct client 
         .asked_ns = node->now_ns,
         .size = put(lane, request),
         .kind = node_kind_of(request),
-        .is_write = request->type == REQUEST_SCRIPT ||
+        .is_write = (request->type == REQUEST_SCRIPT && !script_is_kill(request)) ||
                     (request->type == REQUEST_CALL && kv_call_changes(&request->call)),
         .noreply = request->noreply,
     };
@@ -72,10 +76,24 @@ static void give_up(struct node *node, struct node_lane *lane, const char *why)
 
 /* -- Streams ----------------------------------------------------------------------------------- */
 
+/* The leader takes scripts in their order, so only the first can have been running. */
+static void count_loss(struct node *node, struct node_lane *lane)
+{
+    struct node_forwarded *first = node_lane_at(lane, lane->first);
+    const struct node_known *known = node_known(node, lane->leader);
+    const uint64_t busy_ns = known != NULL ? known->busy_ns : node->busy_ns;
+
+    if (busy_ns > first->asked_ns && busy_ns > lane->doubted_ns &&
+        first->losses < FORWARD_LOSSES_MAX)
+        first->losses++;
+}
+
 /* Ends the stream at this end. `taken`: the leader may have taken the requests below this number.
  * Questions have no outcome, and are asked again. */
 static void close_stream(struct node *node, struct node_lane *lane, uint64_t taken)
 {
+    if (lane == &node->forward.lanes[LANE_SCRIPTS] && lane->first < taken)
+        count_loss(node, lane);
     lane->is_open = lane->is_asked = false;
     lane->sent = lane->heard = 0;
     buffer_take(&lane->answers, lane->answers.size);
@@ -343,6 +361,8 @@ static const char *why_alone(struct node *node)
 
 static struct node_lane *lane_for(struct node *node, const struct request *request)
 {
+    if (script_is_kill(request))
+        return &node->forward.lanes[LANE_INDICES];
     return &node->forward.lanes[request->type == REQUEST_SCRIPT ? LANE_SCRIPTS : LANE_REQUESTS];
 }
 
@@ -379,6 +399,14 @@ enum client_verdict node_forward_request(struct node *node, struct client *clien
     return CLIENT_PENDING;
 }
 
+enum client_verdict node_forward_kill(struct node *node, struct client *client,
+                                      const struct request *request)
+{
+    const enum client_verdict verdict = node_forward_request(node, client, request);
+
+    return verdict == CLIENT_PENDING ? CLIENT_ALONE : verdict;
+}
+
 void node_forward_again(struct node *node, const struct node_forwarded *forwarded,
                         const uint8_t *bytes)
 {
@@ -390,6 +418,7 @@ void node_forward_again(struct node *node, const struct node_forwarded *forwarde
     struct node_lane *lane = lane_for(node, &request);
     push(node, lane, forwarded->client, &request);
     node_lane_at(lane, lane->last - 1)->asked_ns = forwarded->asked_ns;
+    node_lane_at(lane, lane->last - 1)->losses = forwarded->losses;
 }
 
 /* The question has the term in which its reads arrived, so it also confirms the leader
@@ -430,12 +459,30 @@ static bool may_open(const struct node *node, const struct node_lane *lane)
     return at_ns != 0 && node->now_ns >= at_ns;
 }
 
+/* The first requests have not taken effect. */
+static void refuse_after_losses(struct node *node, struct node_lane *lane)
+{
+    static const struct reply refusal = {
+        .type = REPLY_ERROR,
+        .error = REPLY_REFUSED,
+        .text = "two busy leaders were lost before this script was done: it has had no effect",
+    };
+
+    while (!node_lane_is_empty(lane) &&
+           node_lane_at(lane, lane->first)->losses == FORWARD_LOSSES_MAX) {
+        const struct node_forwarded first = pop(node, lane);
+        client_complete(first.client, first.noreply, &refusal);
+    }
+}
+
 static void run_lane(struct node *node, struct node_lane *lane)
 {
     if (lane->is_open && has_left(node, lane))
         leave_stream(node, lane);
     if (node_lane_is_doubted(lane))
         settle(node, lane);
+    if (!lane->is_open && !node_lane_is_doubted(lane))
+        refuse_after_losses(node, lane);
     if (node_lane_is_empty(lane) || node_lane_is_doubted(lane))
         return;
     if (!lane->is_open && has_waited_long(node))

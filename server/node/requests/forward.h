@@ -36,6 +36,10 @@ struct node_forward {
 /* Forwards a request of this node's client to the leader. */
 enum client_verdict node_forward_request(struct node *node, struct client *client,
                                          const struct request *request);
+/* The same for SCRIPT KILL, which goes with the questions: nothing blocks their lane. The connection
+ * must have no other request. */
+enum client_verdict node_forward_kill(struct node *node, struct client *client,
+                                      const struct request *request);
 /* Forwards a request that this node had taken as the leader, and that has not taken effect. `bytes`:
  * the encoded request. */
 void node_forward_again(struct node *node, const struct node_forwarded *forwarded,

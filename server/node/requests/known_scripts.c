@@ -132,6 +132,19 @@ enum client_verdict node_answer_pieces(struct client *client, const struct reque
     return CLIENT_ANSWERED;
 }
 
+enum client_verdict node_tell_error(struct client *client, const struct request *request,
+                                    const char *text)
+{
+    struct buffer answer = { 0 };
+
+    if (client_outstanding(client) != 0)
+        return CLIENT_LATER;
+    answer_put_error(&answer, text);
+    enum client_verdict verdict = node_answer_pieces(client, request, &answer);
+    buffer_release(&answer);
+    return verdict;
+}
+
 enum client_verdict node_take_scripts(struct node *node, struct client *client,
                                       const struct request *request)
 {

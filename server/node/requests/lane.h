@@ -30,7 +30,8 @@ struct node_forwarded {
     uint32_t place;      /* its command's place in that entry, from 0 */
     uint8_t kind;        /* node_kind_of() */
     uint8_t outcome;
-    bool is_write; /* or a script, which may write */
+    uint8_t losses; /* scripts: of leaders that were busy */
+    bool is_write;  /* or a script, which may write */
     bool noreply;
 };
 

@@ -2,10 +2,10 @@
  * (node/requests/waiting.c). */
 #include <errno.h>
 
+#include "server/client/script_call.h"
 #include "server/node/apply.h"
 #include "server/node/effects.h"
 #include "server/node/state.h"
-#include "server/script/answer.h"
 
 #define SMALL_VALUE_SIZE 256
 /* A read that looks at more counts as if it told all that, so that few of them are in one turn. */
@@ -307,8 +307,8 @@ bool node_log_own(struct node *node, const struct kv_command *command, const cha
     *no_space = NULL;
     kv_call_cost(node->kv, command->call, &pending, &cost);
     if (node->raft.role != RAFT_LEADER || node->raft.transfer_to != RAFT_NODE_NONE ||
-        !node_takes_calls(node) || node_awaits_room(node) || node_large_is_next(node) ||
-        !fits_batch(node, command, &cost))
+        node_runs_long_script(node) || !node_takes_calls(node) || node_awaits_room(node) ||
+        node_large_is_next(node) || !fits_batch(node, command, &cost))
         return false;
     /* What is put back was in the store before, so it may exceed StoreBytes. */
     const bool puts_back = opcode == KV_CALL_LPUSH || opcode == KV_CALL_ZADD;
@@ -484,6 +484,9 @@ static enum client_verdict pass_on(struct node *node, struct client *client,
 {
     if (client_is_stream(client))
         return CLIENT_HELD; /* the stream ends soon, and the request goes to the next leader */
+    if (script_is_kill(request))
+        return client_outstanding(client) == 0 ? node_forward_kill(node, client, request)
+                                               : CLIENT_LATER;
     if (request->type == REQUEST_SCRIPT)
         return may_hold(client, HOLDER_LEADER_SCRIPTS) ? node_forward_request(node, client, request)
                                                        : CLIENT_LATER;
@@ -554,20 +557,6 @@ static const char *why_too_much(const struct node *node, const struct client *cl
     return NULL;
 }
 
-/* Answers with an error in Redis's words. */
-static enum client_verdict tell_error(struct client *client, const struct request *request,
-                                      const char *text)
-{
-    struct buffer answer = { 0 };
-
-    if (client_outstanding(client) != 0)
-        return CLIENT_LATER;
-    answer_put_error(&answer, text);
-    enum client_verdict verdict = node_answer_pieces(client, request, &answer);
-    buffer_release(&answer);
-    return verdict;
-}
-
 enum client_verdict node_on_request(void *context, struct client *client,
                                     const struct request *request)
 {
@@ -578,13 +567,15 @@ enum client_verdict node_on_request(void *context, struct client *client,
     if (leads && requests[request->type].is_leaders && request->type != REQUEST_INDEX &&
         node_awaits_users(node))
         return CLIENT_HELD;
+    if (leads && node->long_script.ops.count > 0 && node_is_behind_script(request))
+        return node_wait_behind_script(node, client, request);
     if (client_is_stream(client) && request->type != REQUEST_INDEX &&
         !node_has_rights(node, request->rights))
-        return tell_error(client, request, node_lost_rights);
+        return node_tell_error(client, request, node_lost_rights);
     if (request->type == REQUEST_SCRIPT && !client_is_stream(client)) {
         const char *error = node_resolve_scripts(node, request, &resolved);
         if (error != NULL)
-            return tell_error(client, request, error);
+            return node_tell_error(client, request, error);
         request = &resolved;
     }
     const char *too_much = why_too_much(node, client, request);

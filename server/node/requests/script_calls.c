@@ -14,6 +14,8 @@
 
 #define NOTES_MAX 10 /* lines of redis.log() in a turn */
 #define KEYS_A_PART 512u
+/* A draft may take as much memory as the store, and this much in any case. */
+#define DRAFT_BYTES_MIN (UINT64_C(1) << 30)
 
 /* Answers TIME: seconds and microseconds, as bulk strings. */
 static void tell_time(struct node *node, struct buffer *answer)
@@ -39,22 +41,50 @@ uint64_t node_answer_room(const struct node *node, const struct buffer *answer)
     return answer->size < most ? most - answer->size : 0;
 }
 
-/* Returns the limit that the program would exceed with this write, or NULL. `cost` is the cost of
- * all its writes, this one included, since each node carries them out again. */
-static const char *why_too_much(const struct node *node, const struct kv_call *call,
+/* Returns the limit that the program would exceed with `size` more bytes of writes that have so many
+ * arguments, or NULL. Older nodes read no more than they would write, and do not breathe. */
+static const char *why_too_much(const struct node *node, size_t size, uint32_t arguments,
                                 const struct kv_cost *cost)
 {
     const struct node_program *program = &node->scripts.program;
+    const size_t all = KV_CALL_HEADER_SIZE + program->calls.size + kv_argument_size(size);
 
-    if (program->argument_count + call->count + 1 > KV_CALL_ARGUMENTS_MAX ||
-        program->calls.size + kv_call_size(call) > KV_VALUE_SIZE_MAX / 2)
-        return "ERR one script writes at most 65536 commands, keys and values, and 32 MiB";
-    if (cost->moved > node_work_max(node))
-        return "ERR the script's changes copy too much: the limit is 64 MiB, and twice ValueBytes";
-    return NULL;
+    if (node->identity.feature_level < ENTRY_LEVEL_0_3 &&
+        (program->argument_count + arguments + 1 > KV_CALL_ARGUMENTS_MAX ||
+         all > SCRIPT_SHARED_BYTES_MAX || cost->moved > node_work_max(node)))
+        return "ERR until all nodes are upgraded, a script writes at most 65536 commands, keys and "
+               "values, and 32 MiB, and copies 64 MiB";
+    if (all > SCRIPT_SHARED_BYTES_MAX && !node_runs_long_script(node))
+        return script_too_slow; /* it needs an entry of its own */
+    return all > KV_CALL_SIZE_MAX ? "ERR one script writes at most 256 MiB" : NULL;
 }
 
-bool node_is_full_for(const struct node *node, size_t size, const struct kv_cost *cost)
+/* The sum of the bounds of many calls is far too high: each counts the pages that it may have to
+ * copy. The draft knows better, except for COPY, which shares pages. `more`: bytes that it
+ * lacks. */
+static struct kv_cost lower_growth(const struct node *node, struct kv_cost cost, uint64_t more)
+{
+    const uint64_t known =
+        kv_draft_bytes(node->scripts.draft).keys + node->scripts.program.copied + more;
+
+    cost.grown = known < cost.grown ? known : cost.grown;
+    return cost;
+}
+
+struct kv_cost node_program_cost(const struct node *node)
+{
+    return lower_growth(node, node->scripts.program.cost,
+                        kv_draft_bytes(node->scripts.draft).pages);
+}
+
+const char node_script_out_of_room[] =
+    "OOM command not allowed: the store, the log or the disk is full";
+
+/* Whether the log, the store or the disk has no room if the program writes a call of `size` more
+ * bytes, which may grow the store by `grown`. `sum`: of all its writes. The draft's pages count in the
+ * store already. */
+static bool is_full_for(const struct node *node, size_t size, uint64_t grown,
+                        const struct kv_cost *sum)
 {
     const struct kv_command written = {
         .type = KV_CALL,
@@ -62,7 +92,23 @@ bool node_is_full_for(const struct node *node, size_t size, const struct kv_cost
         .value_size = (uint32_t)(node->scripts.program.calls.size + size + KV_CALL_HEADER_SIZE),
     };
 
-    return node_why_no_space(node, &written, cost) != NULL;
+    if (node_why_no_space(node, &written, sum) == NULL)
+        return false;
+    const struct kv_cost cost = lower_growth(node, *sum, grown);
+    return node_why_no_space(node, &written, &cost) != NULL;
+}
+
+bool node_program_has_room(const struct node *node)
+{
+    return !is_full_for(node, 0, 0, &node->scripts.program.cost);
+}
+
+bool node_may_log_saying(const struct node *node, size_t size)
+{
+    const struct kv_cost *sum = &node->scripts.program.cost;
+
+    size = KV_CALL_HEADER_SIZE + kv_argument_size(size);
+    return why_too_much(node, size, 1, sum) == NULL && !is_full_for(node, size, 0, sum);
 }
 
 /* Adds the call to those that enter the log. */
@@ -97,21 +143,21 @@ void node_log_saying(struct node *node, const uint8_t *bytes, size_t size)
 static void refuse_call(struct node *node, const struct kv_call *call, const char *error,
                         struct buffer *answer)
 {
-    client_note_limit(node->scripts.client, call, error);
+    client_note_limit(node->scripts.program.client, call, error);
     answer_put_error(answer, error);
 }
 
 /* Whether the program may make this write. If there is no room, and a script that has written
  * nothing yet makes the call, only this call fails; otherwise the program ends. So a transaction is
- * not done in part. `cost` is the cost of all its writes, this one included. */
+ * not done in part. `sum` is the cost of all its writes, this one included. */
 static bool may_write(struct node *node, const struct kv_call *call, const struct kv_cost *cost,
-                      struct buffer *answer)
+                      const struct kv_cost *sum, struct buffer *answer)
 {
-    static const char full[] = "OOM command not allowed: the store, the log or the disk is full";
+    const char *full = node_script_out_of_room;
     struct node_program *program = &node->scripts.program;
-    const char *limit = why_too_much(node, call, cost);
+    const char *limit = why_too_much(node, kv_call_size(call), call->count, sum);
 
-    if (limit == NULL && !node_is_full_for(node, kv_call_size(call), cost))
+    if (limit == NULL && !is_full_for(node, kv_call_size(call), cost->grown, sum))
         return true;
     if (limit == NULL && program->count == 0 && program->runs_script)
         refuse_call(node, call, full, answer);
@@ -143,17 +189,15 @@ static void hear(void *context, const struct kv_answer *told)
         answer_put(hearing->answer, piece);
 }
 
-/* -- Long calls, in parts, with a look at the time between them
- * --------------------------------- */
+/* -- Calls ------------------------------------------------------------------------------------- */
 
 /* KEYS is carried out as a scan. The answer to a scan begins with two additional pieces: an array
  * and the cursor. */
 #define SCAN_PIECES 2
 
 struct parts {
-    size_t at;              /* offset of the next part in the arguments */
-    int64_t cursor;         /* KEYS: the scan's cursor */
-    int pieces;             /* pieces of this part so far; scans begin at -SCAN_PIECES */
+    int64_t cursor;
+    int pieces;             /* pieces of this part so far, from -SCAN_PIECES on */
     struct kv_answer first; /* the first piece; its number is the sum over all parts */
     struct hearing others;
 };
@@ -186,84 +230,41 @@ static void on_part(void *context, const struct kv_answer *piece)
         hear(&parts->others, piece);
 }
 
-/* Whether the call can be divided by keys. */
-static bool has_parts(const struct kv_call *call)
-{
-    return call->opcode == KV_CALL_DELETE || call->opcode == KV_CALL_EXISTS ||
-           call->opcode == KV_CALL_GET_MANY;
-}
-
-/* Returns the next part, and moves `*at` after it: some keys, or the whole call if it cannot be
- * divided. */
-static struct kv_call next_part(const struct kv_call *call, size_t *at)
-{
-    struct kv_call part = *call;
-    struct kv_argument key;
-    size_t from = *at;
-
-    if (!has_parts(call)) {
-        *at = call->arguments_size;
-        return part;
-    }
-    for (part.count = 0; part.count < KEYS_A_PART && kv_call_next(call, at, &key);)
-        part.count++;
-    part.arguments += from;
-    part.arguments_size = *at - from;
-    return part;
-}
-
-/* Carries out the next part. Returns false if it was the last one. */
-static bool call_part(struct node *node, const struct kv_call *call, struct parts *parts)
-{
-    const struct kv_listener listener = { on_part, parts };
-    struct kv_call part;
-
-    if (call->opcode != KV_CALL_FIND) {
-        parts->pieces = 0;
-        part = next_part(call, &parts->at);
-        kv_draft_call(node->scripts.draft, &part, &listener);
-        return parts->at < call->arguments_size;
-    }
-    parts->pieces = -SCAN_PIECES;
-    part = *call;
-    part.opcode = KV_CALL_SCAN;
-    part.numbers[0] = parts->cursor;
-    part.numbers[1] = KEYS_A_PART;
-    kv_draft_call(node->scripts.draft, &part, &listener);
-    return parts->cursor != 0 && parts->first.type == KV_ANSWER_ARRAY;
-}
-
-static void call_in_parts(struct node *node, const struct kv_call *call,
-                          const struct hearing *hearing)
+static void find_keys(struct node *node, const struct kv_call *call, const struct hearing *hearing)
 {
     struct buffer others = { 0 };
     struct parts parts = {
         .others = { hearing->clients, hearing->budget, &others,
                     hearing->answer_max - hearing->answer->size },
     };
+    const struct kv_listener listener = { on_part, &parts };
+    struct kv_call part = *call;
 
-    while (call_part(node, call, &parts) && script_spend(hearing->budget, SCRIPT_STEPS_A_LOOK))
-        ;
+    part.opcode = KV_CALL_SCAN;
+    part.numbers[1] = KEYS_A_PART;
+    do {
+        parts.pieces = -SCAN_PIECES;
+        part.numbers[0] = parts.cursor;
+        kv_draft_call(node->scripts.draft, &part, &listener);
+    } while (parts.cursor != 0 && parts.first.type == KV_ANSWER_ARRAY &&
+             script_look(hearing->budget));
     answer_put(hearing->answer, &parts.first);
     if (!buffer_reserve(hearing->answer, others.size))
         abort();
-    buffer_add(hearing->answer, buffer_front(&others), others.size);
+    steps_copy(&node->steps, buffer_end(hearing->answer), buffer_front(&others), others.size);
+    buffer_added(hearing->answer, others.size);
     buffer_release(&others);
 }
 
-/* Computes the cost in parts too, since looking up all keys takes as long as the call itself. */
-static void find_cost(struct node *node, const struct kv_call *call, struct kv_cost *cost)
+/* Reads and deletions fill a draft too, and StoreBytes does not stop them. */
+static void check_draft(struct node *node)
 {
-    struct kv_cost one;
-    size_t at = 0;
+    const struct kv_draft_bytes bytes = kv_draft_bytes(node->scripts.draft);
+    const uint64_t all = bytes.keys + bytes.pages;
 
-    *cost = (struct kv_cost){ 0 };
-    do {
-        const struct kv_call part = next_part(call, &at);
-        kv_draft_cost(node->scripts.draft, &part, &one);
-        kv_cost_add(cost, call, &one);
-    } while (at < call->arguments_size &&
-             script_spend(&node->scripts.program.budget, SCRIPT_STEPS_A_LOOK));
+    if (all > DRAFT_BYTES_MIN && all > node->config->limits.store_bytes)
+        node->scripts.program.budget.reached =
+            "ERR the script has used too many keys: the limit is StoreBytes, and at least 1 GiB";
 }
 
 void node_carry_out(struct node *node, const struct kv_call *call, struct buffer *answer)
@@ -274,7 +275,6 @@ void node_carry_out(struct node *node, const struct kv_call *call, struct buffer
     const struct kv_listener listener = { hear, &hearing };
     struct kv_cost cost, sum = program->cost;
 
-    find_cost(node, call, &cost);
     if (program->budget.reached != NULL)
         return;
     if (kv_call_changes(call) && program->reads_only) {
@@ -282,23 +282,23 @@ void node_carry_out(struct node *node, const struct kv_call *call, struct buffer
         return;
     }
     if (kv_call_changes(call)) {
+        kv_draft_cost(node->scripts.draft, call, &cost);
         if (program->runs_script && program->count == 0 && (cost.grown == 0 || cost.uses_reserve))
             program->uses_reserve = true;
         kv_cost_add(&sum, call, &cost);
         sum.uses_reserve |= program->uses_reserve;
-        if (!may_write(node, call, &sum, answer))
+        if (!may_write(node, call, &cost, &sum, answer))
             return;
         keep_call(program, call);
         program->cost = sum;
-    } else if (!has_parts(call) && cost.moved > node_work_max(node)) {
-        refuse_call(node, call, node_too_much_work, answer);
-        return;
+        program->copied += call->opcode == KV_CALL_COPY ? cost.grown : 0;
     }
-    if (call->opcode == KV_CALL_FIND || (has_parts(call) && call->count > KEYS_A_PART))
-        call_in_parts(node, call, &hearing);
+    if (call->opcode == KV_CALL_FIND)
+        find_keys(node, call, &hearing);
     else
         kv_draft_call(node->scripts.draft, call, &listener);
-    (void)script_spend(&program->budget, cost.moved / SCRIPT_BYTES_A_STEP);
+    if (script_look(&program->budget) && node_runs_long_script(node)) /* any call may take long */
+        check_draft(node);
 }
 
 /* -- redis.call() ------------------------------------------------------------------------------ */
@@ -359,16 +359,17 @@ static void on_call(void *context, const struct kv_argument *arguments, uint32_t
 {
     struct node *node = context;
     struct request request = { 0 };
+    const int64_t unix_ms = (int64_t)os_wall_ms(node->os);
     const struct command_input input = {
         .arguments = arguments,
         .count = count,
         .key_max = node->config->limits.key_bytes,
         .value_max = node->config->limits.value_bytes,
-        .unix_ms = (int64_t)os_wall_ms(node->os),
-        .random = ((int64_t)os_wall_ms(node->os) << 20) + ++node->scripts.requests,
+        .unix_ms = unix_ms,
+        .random = (unix_ms << 20) + ++node->scripts.requests,
         .database = node->scripts.program.database,
         .level = node->identity.feature_level,
-        .rights = node->scripts.rights,
+        .rights = node->scripts.program.rights,
     };
 
     const bool is_time = argument_is(&arguments[0], "time") && count == 1;
@@ -379,10 +380,10 @@ static void on_call(void *context, const struct kv_argument *arguments, uint32_t
 
     node->scripts.program.uses_reserve |= flags.allows_oom;
     if (error != NULL && strncmp(error, "NOPERM ", 7) == 0)
-        session_note_denied_script(node->scripts.client, input.rights, rights_reason(error),
+        session_note_denied_script(node->scripts.program.client, input.rights, rights_reason(error),
                                    &node->scripts.scratch.denied);
     if (error != NULL) {
-        client_note_refused(node->scripts.client, arguments, count, error);
+        client_note_refused(node->scripts.program.client, arguments, count, error);
         answer_put_error(answer, error);
     } else if (is_time) {
         tell_time(node, answer);
@@ -406,4 +407,11 @@ static void on_note(void *context, const char *text, size_t size)
                  logger_quote(whole, quoted));
 }
 
-const struct script_host node_script_host = { .call = on_call, .note = on_note };
+static void on_breath(void *context)
+{
+    node_breathe(context);
+}
+
+const struct script_host node_script_host = { .call = on_call,
+                                              .note = on_note,
+                                              .breathe = on_breath };

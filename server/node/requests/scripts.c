@@ -17,15 +17,8 @@
 /* No further script begins in a turn after this much time, or this many bytes of answers. */
 #define TURN_NS 5000000u
 #define TURN_ANSWER_BYTES (1u << 20)
-/* By the clock, a program takes this many times HeartbeatMs at most. */
-#define WAITS_MAX 10
-/* For so long, the processor's time is not read. */
-#define SHORT_NS 1000000u
-/* The interpreter's memory limit, in addition to four values of the largest size. */
-#define MEMORY_BYTES ((size_t)32 << 20)
-/* The largest size of one program's writes (script_calls.c). The entry's earlier content has the
- * same limit. */
-#define HALF_ENTRY_BYTES (KV_VALUE_SIZE_MAX / 2)
+/* A program that takes longer is a long script. */
+#define FIRST_TRY_NS 10000000u
 
 /* -- Programs ---------------------------------------------------------------------------------- */
 
@@ -48,8 +41,10 @@ static void run_script(struct node *node, const struct kv_call *call, struct buf
     struct kv_argument *arguments = calloc(call->count, sizeof *arguments);
     if (arguments == NULL)
         abort();
-    for (uint32_t i = 0; i < call->count; i++)
+    for (uint32_t i = 0; i < call->count; i++) {
+        steps_add(&node->steps);
         (void)kv_call_next(call, &offset, &arguments[i]);
+    }
     const struct script script = {
         .source = arguments[0].bytes,
         .source_size = arguments[0].size,
@@ -60,7 +55,7 @@ static void run_script(struct node *node, const struct kv_call *call, struct buf
         .budget = budget,
     };
 
-    scripts_run(node->scripts.interpreter, &script, answer);
+    scripts_run(node->scripts.program.interpreter, &script, answer);
     free(arguments);
 }
 
@@ -98,7 +93,7 @@ static bool has_changed(struct node *node, const struct kv_argument *key,
 /* EXEC. The arguments are keys with their versions, then scripts and calls. */
 static void run_together(struct node *node, const struct kv_call *call, struct buffer *answer)
 {
-    const struct script_budget *budget = &node->scripts.program.budget;
+    struct script_budget *budget = &node->scripts.program.budget;
     struct kv_argument key, version = { 0 }, item;
     struct kv_call one;
     size_t offset = 0;
@@ -106,6 +101,7 @@ static void run_together(struct node *node, const struct kv_call *call, struct b
     for (int64_t i = 0; i < call->numbers[0]; i++) {
         (void)kv_call_next(call, &offset, &key);
         (void)kv_call_next(call, &offset, &version);
+        steps_add(&node->steps);
         if (has_changed(node, &key, &version)) {
             answer_put(answer, &(struct kv_answer){ .type = KV_ANSWER_NULL_ARRAY });
             return;
@@ -117,7 +113,7 @@ static void run_together(struct node *node, const struct kv_call *call, struct b
         if (!kv_call_parse(item.bytes, item.size, &one))
             one = (struct kv_call){ 0 };
         run_one(node, &one, answer);
-        if (budget->reached != NULL) {
+        if (!script_spend_or_pause(budget, 1)) {
             buffer_take(answer, answer->size);
             answer_put_error(answer, budget->reached);
             return;
@@ -125,7 +121,7 @@ static void run_together(struct node *node, const struct kv_call *call, struct b
     }
 }
 
-static void run_program(struct node *node, const struct kv_call *call, struct buffer *answer)
+void node_run_program(struct node *node, const struct kv_call *call, struct buffer *answer)
 {
     if (call->opcode == KV_CALL_TOGETHER && call->numbers[0] >= 0 &&
         call->numbers[0] <= call->count / 2)
@@ -145,6 +141,7 @@ void node_scripts_turn(struct node *node)
 {
     struct node_scripts *scripts = &node->scripts;
 
+    node_long_script_turn(node);
     scripts->turn = is_applied(node) ? SCRIPTS_MAY_RUN : SCRIPTS_WAIT;
     scripts->some_wait_again = false;
     scripts->answer_bytes = 0;
@@ -165,48 +162,32 @@ bool node_scripts_hold_batch(const struct node *node)
     return node->scripts.some_wait && node->scripts.turn == SCRIPTS_WAIT;
 }
 
-void node_make_interpreter(struct node *node)
+struct scripts *node_new_interpreter(struct node *node)
 {
-    struct node_scripts *scripts = &node->scripts;
     struct script_host host = node_script_host;
-    size_t memory_max = MEMORY_BYTES + 4 * (size_t)node->config->limits.value_bytes;
 
-    if (scripts->interpreter != NULL) {
-        scripts_change_memory(scripts->interpreter, memory_max); /* the limits may have changed */
-        return;
-    }
     host.context = node;
     os_random(node->os, &host.seed, sizeof host.seed);
-    scripts->interpreter = scripts_new(&host, memory_max);
-    if (scripts->interpreter == NULL)
+    struct scripts *interpreter = scripts_new(&host, SCRIPT_MEMORY_MAX);
+    if (interpreter == NULL)
         abort();
+    return interpreter;
+}
+
+void node_make_interpreter(struct node *node)
+{
+    if (node->scripts.interpreter == NULL)
+        node->scripts.interpreter = node_new_interpreter(node);
 }
 
 static uint64_t now_ns(void *context)
 {
-    return os_now_ns(context);
+    const struct node *node = context;
+
+    return os_now_ns(node->os);
 }
 
-static uint64_t processor_ns(void *context)
-{
-    return os_processor_ns(context);
-}
-
-static struct script_budget make_budget(struct node *node)
-{
-    uint64_t began_ns = os_now_ns(node->os), limit_ns = node->config->heartbeat_ms * NODE_NS_PER_MS;
-
-    return (struct script_budget){
-        .now_ns = now_ns,
-        .processor_ns = processor_ns,
-        .context = node->os,
-        .until_ns = began_ns + SHORT_NS,
-        .processor_max_ns = limit_ns,
-        .last_ns = began_ns + WAITS_MAX * limit_ns,
-    };
-}
-
-static void begin_draft(struct node *node, uint64_t clock_ms)
+void node_begin_draft(struct node *node, uint64_t clock_ms)
 {
     struct node_scripts *scripts = &node->scripts;
 
@@ -215,14 +196,22 @@ static void begin_draft(struct node *node, uint64_t clock_ms)
         scripts->draft = kv_draft_new(&allocator, node->identity.hash_key);
     }
     kv_draft_begin(scripts->draft, node->kv, clock_ms);
+    scripts->clock_ms = clock_ms;
 }
 
-static void begin_program(struct node *node)
+void node_begin_program(struct node *node, const struct client *client,
+                        const struct request *request)
 {
     struct node_program *program = &node->scripts.program;
 
     buffer_take(&program->calls, program->calls.size);
-    *program = (struct node_program){ .calls = program->calls, .budget = make_budget(node) };
+    *program = (struct node_program){
+        .interpreter = node->scripts.interpreter,
+        .client = client,
+        .rights = node_rights(node, request->rights),
+        .calls = program->calls,
+        .budget = { .now_ns = now_ns, .context = node, .until_ns = now_ns(node) + FIRST_TRY_NS },
+    };
 }
 
 /* Prepares to run a script. Returns false if it must wait for a later turn. */
@@ -232,18 +221,17 @@ static bool begin(struct node *node)
     uint64_t clock_ms = log_clock_ms(&node->clock, node->now_ns);
 
     if (scripts->turn == SCRIPTS_WAIT || scripts->turn == SCRIPTS_DONE ||
-        node_scripts_are_busy(node) || !is_applied(node) || clock_ms == 0 ||
-        !node_round_can_open(node) || !node_has_batch_left(node) || node_large_is_next(node) ||
-        node_awaits_room(node) || node->waiting.size + scripts->commands.size > HALF_ENTRY_BYTES)
+        node_scripts_are_busy(node) || node_has_long_script(node) || !is_applied(node) ||
+        clock_ms == 0 || !node_round_can_open(node) || !node_has_batch_left(node) ||
+        node_large_is_next(node) || node_awaits_room(node) ||
+        node->waiting.size + scripts->commands.size > SCRIPT_SHARED_BYTES_MAX)
         return false;
     node_make_interpreter(node);
     if (scripts->turn == SCRIPTS_MAY_RUN) {
-        begin_draft(node, clock_ms);
+        node_begin_draft(node, clock_ms);
         scripts->turn = SCRIPTS_RUN;
-        scripts->clock_ms = clock_ms;
         scripts->began_ns = os_now_ns(node->os);
     }
-    begin_program(node);
     return true;
 }
 
@@ -257,13 +245,10 @@ bool node_read_by_script(struct node *node, const struct client *client,
         node_scripts_are_busy(node) || clock_ms == 0)
         return false;
     node_make_interpreter(node);
-    begin_draft(node, clock_ms);
-    begin_program(node);
+    node_begin_draft(node, clock_ms);
+    node_begin_program(node, client, request);
     scripts->program.reads_only = true;
-    scripts->client = client;
-    scripts->rights = node_rights(node, request->rights);
-    run_program(node, &request->call, &own);
-    scripts->client = NULL;
+    node_run_program(node, &request->call, &own);
     kv_draft_end(scripts->draft);
     bool has_read = scripts->program.budget.reached == NULL;
     if (has_read && !buffer_reserve(answer, own.size))
@@ -289,28 +274,22 @@ static bool has_seen_ahead(const struct node *node)
  * the writes (outcomes.h). */
 static void log_answer(struct node *node, const struct client *client, const struct buffer *answer)
 {
-    const struct node_program *program = &node->scripts.program;
-
     if (client_is_stream(client) && answer->size <= SCRIPT_LOGGED_BYTES_MAX &&
-        program->argument_count + 2 <= KV_CALL_ARGUMENTS_MAX &&
-        !node_is_full_for(node, KV_CALL_HEADER_SIZE + answer->size, &program->cost))
+        node_may_log_saying(node, answer->size))
         node_log_saying(node, buffer_front(answer), answer->size);
 }
 
-/* Makes one command of the program's writes. */
+/* Makes one command of the program's writes, which it borrows. */
 static void make_command(struct node *node, struct kv_command *command)
 {
     struct node_scripts *scripts = &node->scripts;
     const struct node_program *program = &scripts->program;
     const struct command_input input = { .value_max = node->config->limits.value_bytes };
-    struct request request;
 
     call_begin(&input, &scripts->scratch, KV_CALL_TOGETHER);
-    call_add_encoded(&scripts->scratch, buffer_front(&program->calls), program->calls.size,
-                     program->count);
-    const char *error = call_make(&scripts->scratch, &request);
-    assert(error == NULL); /* each call is valid, and the sum is within the limits */
-    (void)error;
+    scripts->scratch.call.arguments = buffer_front(&program->calls);
+    scripts->scratch.call.arguments_size = program->calls.size;
+    scripts->scratch.call.count = program->count;
     *command = kv_command_of(&scripts->scratch.call);
 }
 
@@ -324,11 +303,29 @@ static bool make_clock_command(struct node *node, struct kv_command *command)
     return node_why_no_room(node, kv_command_size(command)) == NULL;
 }
 
+const char node_script_cannot_expire[] =
+    "a key has expired, but the disks have no room to log that";
+
+bool node_make_script_command(struct node *node, const struct client *client,
+                              const struct buffer *answer, struct kv_command *command)
+{
+    const struct node_program *program = &node->scripts.program;
+
+    if (program->count == 0)
+        return !has_seen_ahead(node) || make_clock_command(node, command);
+    log_answer(node, client, answer);
+    make_command(node, command);
+    command->has_identity = program->identity.has_identity;
+    command->client = program->identity.client;
+    command->sequence = program->identity.sequence;
+    return true;
+}
+
 /* Adds the operation with the answer. In front of it is the request, with its size first
  * (server/client/relay.h): if this leader is deposed, the next one gets it (deposed.h). The node that
  * forwards a request has that itself. */
-static void push(struct op_list *list, struct op *op, const struct request *request,
-                 const struct buffer *answer)
+static void push(struct node *node, struct op_list *list, struct op *op,
+                 const struct request *request, const struct buffer *answer)
 {
     const struct relay_request kept = relay_make_request(request);
     uint32_t front = client_is_stream(op->client) ? sizeof front : (uint32_t)kept.size;
@@ -339,33 +336,43 @@ static void push(struct op_list *list, struct op *op, const struct request *requ
         relay_encode_request(&kept, bytes);
     else
         store_u32(bytes, front);
-    memcpy(bytes + front, buffer_front(answer), answer->size);
+    steps_copy(&node->steps, bytes + front, buffer_front(answer), answer->size);
 }
 
-/* Keeps the answer until the state that the program has seen is certain. `command`: its writes, or
- * NULL. */
-static void wait_for_answer(struct node *node, struct client *client, const struct request *request,
-                            const struct kv_command *command, const struct buffer *answer)
+/* The calls may have hundreds of megabytes, so they are copied first, in pieces. */
+static void add_command(struct node *node, const struct kv_command *command)
 {
-    struct node_waiting *waiting = &node->waiting;
-    struct node_scripts *scripts = &node->scripts;
-    struct op op = node_make_op(node, client, request);
+    struct buffer *commands = &node->scripts.commands;
+    const size_t size = kv_command_size(command);
+    struct kv_call call = *command->call;
+    struct kv_command in_place = *command;
+    const struct kv_cost cost = node_program_cost(node);
 
-    op.is_write = command != NULL;
-    if (command == NULL && scripts->ops.count == 0) {
-        push(&node_collecting_round(waiting)->ops, &op, request, answer);
+    node_count_command(&node->waiting, size, &cost);
+    if (!buffer_reserve(commands, size))
+        abort();
+    uint8_t *arguments = buffer_end(commands) + size - call.arguments_size;
+    steps_copy(&node->steps, arguments, call.arguments, call.arguments_size);
+    call.arguments = arguments;
+    in_place.call = &call;
+    buffer_added(commands, kv_command_encode(&in_place, buffer_end(commands)));
+}
+
+void node_keep_script_answer(struct node *node, const struct op *op, const struct request *request,
+                             const struct kv_command *command, const struct buffer *answer)
+{
+    struct node_scripts *scripts = &node->scripts;
+    struct op kept = *op;
+
+    kept.is_write = scripts->program.count > 0;
+    if (!kept.is_write && scripts->ops.count == 0) {
+        push(node, &node_collecting_round(&node->waiting)->ops, &kept, request, answer);
         return;
     }
-    if (command != NULL) {
-        size_t size = kv_command_size(command);
-        node_count_command(waiting, size, &scripts->program.cost);
-        if (!buffer_reserve(&scripts->commands, size))
-            abort();
-        buffer_added(&scripts->commands,
-                     kv_command_encode(command, buffer_end(&scripts->commands)));
-    }
-    push(&scripts->ops, &op, request, answer);
-    client_set_mark(client, waiting->batch_last);
+    push(node, &scripts->ops, &kept, request, answer);
+    client_set_mark(op->client, node->waiting.batch_last);
+    if (kept.is_write)
+        add_command(node, command);
 }
 
 /* Lets the script wait until it can run. It is refused if nothing commits, or if a full disk keeps
@@ -394,60 +401,61 @@ enum client_verdict node_take_script(struct node *node, struct client *client,
     struct buffer answer = { 0 };
     struct kv_command command;
 
+    if (script_is_kill(request))
+        return node_kill_script(node, client, request);
     if (!node_takes_calls(node) || !begin(node))
         return hold(node, client, request);
-    scripts->client = client;
-    scripts->rights = node_rights(node, request->rights);
-    run_program(node, &request->call, &answer);
-    scripts->client = NULL;
-    bool is_over = scripts->program.budget.reached != NULL, has_room = true;
-    if (is_over) {
-        scripts->program.count = 0;
-        client_note_limit(client, &request->call, scripts->program.budget.reached);
-    } else if (scripts->program.count > 0) {
-        log_answer(node, client, &answer);
-        make_command(node, &command);
-        node_identify(client, &command);
-    } else if (has_seen_ahead(node)) {
-        has_room = make_clock_command(node, &command);
+    node_begin_program(node, client, request);
+    node_identify(client, &scripts->program.identity);
+    node_run_program(node, &request->call, &answer);
+    const char *limit = scripts->program.budget.reached;
+    if (limit == script_too_slow) {
+        scripts->turn = SCRIPTS_DONE;
+        buffer_release(&answer);
+        return node_take_long_script(node, client, request);
     }
+    if (limit != NULL) {
+        scripts->program.count = 0;
+        client_note_limit(client, &request->call, limit);
+    }
+    const bool has_room =
+        limit != NULL || node_make_script_command(node, client, &answer, &command);
     if (has_room) {
-        wait_for_answer(node, client, request, scripts->program.count > 0 ? &command : NULL,
-                        &answer);
+        const struct op op = node_make_op(node, client, request);
+        node_keep_script_answer(node, &op, request, &command, &answer);
         if (scripts->program.count > 0)
-            node_serve_behind(node, command.call);
+            node_serve_behind(node, &scripts->scratch.call);
     }
     scripts->answer_bytes += answer.size;
-    if (is_over || os_now_ns(node->os) - scripts->began_ns > TURN_NS ||
+    if (limit != NULL || os_now_ns(node->os) - scripts->began_ns > TURN_NS ||
         scripts->answer_bytes > TURN_ANSWER_BYTES ||
         scripts->commands.size > node->config->limits.batch_bytes ||
         node_bytes_ahead(node) > node->config->limits.uncommitted_bytes)
         scripts->turn = SCRIPTS_DONE;
     buffer_release(&answer);
     if (!has_room)
-        return node_refuse(client, request, REPLY_UNAVAILABLE,
-                           "a key has expired, but the disks have no room to log that",
+        return node_refuse(client, request, REPLY_UNAVAILABLE, node_script_cannot_expire,
                            &node->counters.unavailable);
     return CLIENT_PENDING;
 }
 
-void node_put_scripts_first(struct node *node)
+uint64_t node_put_scripts_first(struct node *node)
 {
     struct node_waiting *waiting = &node->waiting;
     struct node_scripts *scripts = &node->scripts;
     size_t size = scripts->commands.size;
 
     if (size == 0)
-        return;
-    assert(log_clock_ms(&node->clock, node->now_ns) == scripts->clock_ms);
+        return 0;
     node_reserve_batch(waiting, size);
     uint8_t *first = waiting->bytes + ENTRY_HEADER_SIZE;
     memmove(first + size, first, waiting->size - ENTRY_HEADER_SIZE);
-    memcpy(first, buffer_front(&scripts->commands), size);
+    steps_copy(&node->steps, first, buffer_front(&scripts->commands), size);
     waiting->size += size;
     buffer_take(&scripts->commands, size);
     buffer_let_go(&scripts->commands);
     op_list_join(&scripts->ops, &waiting->ops);
+    return scripts->clock_ms;
 }
 
 void node_answer_script(struct node *node, const struct op_list *list, const struct op *op)
@@ -473,8 +481,10 @@ void node_end_scripts(struct node *node)
 
     give_back(&scripts->scratch);
     give_back(&scripts->whole);
-    buffer_take(&scripts->program.calls, scripts->program.calls.size);
-    buffer_let_go(&scripts->program.calls);
+    if (!node_runs_long_script(node)) {
+        buffer_take(&scripts->program.calls, scripts->program.calls.size);
+        buffer_let_go(&scripts->program.calls);
+    }
 
     if (scripts->turn == SCRIPTS_WAIT)
         return;

@@ -11,6 +11,9 @@
  * A program that reaches a limit answers with an error that names the limit, and none of its writes
  * takes effect. But the draft already has them, so later programs run in a later turn.
  *
+ * One that takes more than a few milliseconds is dropped in the same way, and begun again alone
+ * (long_script.h).
+ *
  * A waiting script stays at its connection (CLIENT_HELD). If the leadership is lost, it goes to the
  * next leader. The answer is kept until the state that the script has seen is certain: until its
  * writes, or those of an earlier script in the same entry, are applied; or, if there are none,
@@ -29,11 +32,19 @@ struct node;
  * that its script has taken effect. */
 #define SCRIPT_LOGGED_BYTES_MAX (64u << 10)
 
+/* The writes of a program that shares its entry. The entry's earlier content has the same limit. */
+#define SCRIPT_SHARED_BYTES_MAX (KV_VALUE_SIZE_MAX / 2)
+
 /* A program: one EVAL, or one EXEC with scripts and calls. */
 struct node_program {
-    struct buffer calls; /* its writes, encoded as the arguments of one call */
+    struct scripts *interpreter;
+    const struct client *client;
+    const struct rights *rights; /* of its user; NULL: all */
+    struct kv_command identity;  /* node_identify() */
+    struct buffer calls;         /* its writes, encoded as the arguments of one call */
     uint32_t count, argument_count;
-    struct kv_cost cost; /* the cost of these calls */
+    struct kv_cost cost; /* the sum of their bounds */
+    uint64_t copied;     /* its part for COPY */
     struct script_budget budget;
     uint32_t database; /* that the script at hand has chosen */
     bool reads_only;   /* it ends if it writes */
@@ -52,13 +63,11 @@ enum node_script_turn {
 };
 
 struct node_scripts {
-    struct scripts *interpreter; /* NULL until the first script; so is `draft` */
+    struct scripts *interpreter; /* for all but long scripts; this and `draft` may be NULL */
     struct kv_draft *draft;
     /* `scratch` is for the current call. `whole` is for a request whose own calls use `scratch`. */
     struct command_scratch scratch, whole;
     struct node_program program;
-    const struct client *client; /* whose program it is; NULL: none runs */
-    const struct rights *rights; /* of its user; NULL: all */
 
     enum node_script_turn turn;
     bool some_wait;              /* scripts wait for a turn in which they can run */
@@ -83,8 +92,9 @@ void node_make_interpreter(struct node *node);
 bool node_scripts_are_busy(const struct node *node);
 /* Whether the turn's batch has to wait for scripts. */
 bool node_scripts_hold_batch(const struct node *node);
-/* Puts the scripts' writes before the other commands of the turn's batch. */
-void node_put_scripts_first(struct node *node);
+/* Puts the scripts' writes before the other commands of the turn's batch. Returns the log clock that
+ * its entry must have; 0: there are none. */
+uint64_t node_put_scripts_first(struct node *node);
 /* Runs the client's program on the store as it is, at its clock, if the program only reads, and
  * appends its answer to `answer`. Returns false, and appends nothing, if it writes or reaches a limit.
  * For a node that does not lead. */
@@ -97,6 +107,23 @@ void node_answer_script(struct node *node, const struct op_list *list, const str
 void node_end_scripts(struct node *node);
 void node_scripts_release(struct node *node);
 
+/* -- The steps of a program, also for long_script.c -------------------------------------------- */
+
+struct scripts *node_new_interpreter(struct node *node);
+void node_begin_draft(struct node *node, uint64_t clock_ms);
+void node_begin_program(struct node *node, const struct client *client,
+                        const struct request *request);
+void node_run_program(struct node *node, const struct kv_call *call, struct buffer *answer);
+/* Makes the command of a program that has reached no limit, if it needs one: then its `count` is not
+ * 0. Returns false if the program must be refused, with node_script_cannot_expire. */
+bool node_make_script_command(struct node *node, const struct client *client,
+                              const struct buffer *answer, struct kv_command *command);
+extern const char node_script_cannot_expire[];
+/* Adds the command to the turn's batch, and keeps the answer until the state that the program has
+ * seen is certain. */
+void node_keep_script_answer(struct node *node, const struct op *op, const struct request *request,
+                             const struct kv_command *command, const struct buffer *answer);
+
 /* -- script_calls.c ---------------------------------------------------------------------------- */
 
 extern const struct script_host node_script_host; /* without `context`, the node, and `seed` */
@@ -105,11 +132,14 @@ uint64_t node_answer_room(const struct node *node, const struct buffer *answer);
 /* Carries out a call of the program on the draft, and appends its answer to `answer`. The answer is
  * complete unless the program has reached a limit. */
 void node_carry_out(struct node *node, const struct kv_call *call, struct buffer *answer);
-/* Whether the log, the store or the disk has no room if the program writes a call of `size` more
- * bytes. `cost`: of all its writes. A program cannot wait once it runs, so the last one of a turn may
- * take the entry past UncommittedBytes. */
-bool node_is_full_for(const struct node *node, size_t size, const struct kv_cost *cost);
+/* The cost of all writes of the program, while its draft lasts. */
+struct kv_cost node_program_cost(const struct node *node);
+/* Whether the log, the store and the disk have room for them. A program cannot wait once it runs, so
+ * the last one of a turn may take the entry past UncommittedBytes. */
+bool node_program_has_room(const struct node *node);
+extern const char node_script_out_of_room[]; /* the error */
 /* Adds these bytes to what the program writes. They change nothing in the store. */
+bool node_may_log_saying(const struct node *node, size_t size);
 void node_log_saying(struct node *node, const uint8_t *bytes, size_t size);
 
 /* -- known_scripts.c --------------------------------------------------------------------------- */
@@ -124,3 +154,6 @@ const char *node_resolve_scripts(struct node *node, const struct request *reques
 /* Answers the current request with these pieces. Nothing else may be pending. */
 enum client_verdict node_answer_pieces(struct client *client, const struct request *request,
                                        const struct buffer *answer);
+/* Answers with an error in Redis's words: now, or after the requests before it. */
+enum client_verdict node_tell_error(struct client *client, const struct request *request,
+                                    const char *text);

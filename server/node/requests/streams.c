@@ -91,7 +91,7 @@ static void on_end(void *context, uint64_t taken)
 /* Whether all that was taken from the stream is in the log, or never will be. */
 static bool has_entered(const struct node *node, const struct node_stream *stream)
 {
-    return stream->client == NULL &&
+    return stream->client == NULL && !node_has_long_script(node) &&
            (node->waiting.commands == 0 || node->waiting.batch_last > stream->batch);
 }
 

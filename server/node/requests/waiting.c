@@ -384,7 +384,7 @@ void node_propose_batch(struct node *node)
     if (!node_can_propose_batch(node))
         return;
 
-    node_put_scripts_first(node);
+    node->entry_ms = node_put_scripts_first(node);
     struct node_batch *batch = &waiting->batches[waiting->batch_last % NODE_BATCHES_MAX];
     assert(batch->ops.capacity == 0);
     assert(batch->after.count == 0);
@@ -407,6 +407,7 @@ void node_propose_batch(struct node *node)
     node->counters.commands += waiting->commands;
     uint8_t *bytes = node->large.is_taken ? node->large.shared->bytes : waiting->bytes;
     uint64_t index = node_propose(node, ENTRY_COMMANDS, bytes, waiting->size, waiting->commands);
+    node->entry_ms = 0;
     assert(node->phase == NODE_FAILED || index == batch->index);
     (void)index;
 
@@ -545,6 +546,8 @@ static void gather_all(struct node *node, struct waiting_ops *all)
     gather(all, &waiting->ended);
     gather(all, &waiting->ops);
     gather(all, &node->scripts.ops);
+    node_interrupt_script(node);
+    gather(all, &node->long_script.ops);
     buffer_take(&node->scripts.commands, node->scripts.commands.size);
 }
 

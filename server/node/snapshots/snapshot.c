@@ -321,7 +321,7 @@ void node_snapshot_turn(struct node *node)
 
     if (node->old_kv != NULL)
         node->old_kv = kv_free_some(node->old_kv, FREE_BLOCKS);
-    if (node->kv != NULL)
+    if (node->kv != NULL && node->long_script.stack == NULL) /* its draft borrows the store */
         kv_free_cleared(node->kv, FREE_BLOCKS);
     if (own->phase == NODE_SNAPSHOT_NONE && !starts_now(node))
         return;

@@ -42,6 +42,8 @@ enum answer {
 #define LOCK "'" PIPELINE_MARK "lock'"
 #define LIST PIPELINE_MARK "list"
 #define STREAM PIPELINE_MARK "stream"
+/* Around the time from which a script is a long one. */
+#define WORK "local start=os.clock() while os.clock()<start+0.005+%/2000 do end "
 
 /* Signs in the words: $ the request's number; ~ the connection's; % a number from 1 to 40; @ an element. */
 static const struct row {
@@ -63,6 +65,12 @@ static const struct row {
     { FEATURE_SCRIPTS | FEATURE_EXPIRY, false, "s",
       "EVAL \"local value=" READ " if redis.call('exists'," LOCK ")==0 then "
       "redis.call('set'," LOCK ",$,'px',%) end return {'$',value}\" 1 " KEY },
+    { FEATURE_LONG_SCRIPTS, true, "s",
+      "EVAL \"local old=redis.call('set',KEYS[1],$,'get') " WORK "return {'$',old}\" 1 " KEY },
+    { FEATURE_LONG_SCRIPTS, false, "s", "EVAL \"" WORK "return {'$'," READ "}\" 1 " KEY },
+    { FEATURE_LONG_SCRIPTS | FEATURE_TRANSACTIONS, true, "bqqx",
+      "MULTI\r\nEVAL \"" WORK "return '$'\" 0\r\nSET " KEY " $ GET\r\nEXEC" },
+    { FEATURE_LONG_SCRIPTS, false, "o", "SCRIPT KILL" },
     { FEATURE_TRANSACTIONS, false, "w", "WATCH " KEY },
     { FEATURE_TRANSACTIONS, false, "w", "WATCH " KEY " @@@" }, /* longer than KeyBytes */
     { FEATURE_TRANSACTIONS, false, "bqy", "MULTI\r\nECHO $\r\nEXEC" },

@@ -217,6 +217,9 @@ static void read_error(const struct element *element, struct text_reply *reply)
         { "ERR the answer is too long",
           TEXT_REPLY_TOO_LARGE }, /* a program's, which has not written */
         { "ERR the script's answer is too long", TEXT_REPLY_TIMEOUT }, /* it may have written */
+        { "ERR two busy leaders were lost", TEXT_REPLY_REFUSED },
+        { "ERR Script killed", TEXT_REPLY_REFUSED },
+        { "BUSY ", TEXT_REPLY_REFUSED },
         { "ERR this node was built without scripts", TEXT_REPLY_REFUSED },
         { "ERR databases other than 0 need", TEXT_REPLY_REFUSED },
         { "ERR this command needs the new version", TEXT_REPLY_REFUSED },

@@ -25,9 +25,10 @@ enum feature {
     FEATURE_USERS = 1 << 8,
     FEATURE_TLS = 1 << 9,
     FEATURE_PIPELINES = 1 << 10,
-    FEATURE_FULL_STORE = 1 << 11, /* StoreBytes is small, and pipelines reach it */
-    FEATURE_LONG_WORK = 1 << 12,  /* some steps of commands take seconds */
-    FEATURES_ALL = (1 << 13) - 1,
+    FEATURE_FULL_STORE = 1 << 11,   /* StoreBytes is small, and pipelines reach it */
+    FEATURE_LONG_WORK = 1 << 12,    /* some steps of commands take seconds */
+    FEATURE_LONG_SCRIPTS = 1 << 13, /* in pipelines */
+    FEATURES_ALL = (1 << 14) - 1,
 };
 
 struct workload { /* drawn by the plan */

@@ -110,6 +110,7 @@ void machine_leave(struct machine *machine, enum machine_left how, int exit_code
     assert(machine->in_turn && how != MACHINE_RUNS);
     machine->left = how;
     machine->left_code = exit_code;
+    os_sim_leave_stack(machine->os);
     longjmp(machine->leave, 1);
 }
 

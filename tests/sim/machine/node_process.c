@@ -145,6 +145,16 @@ bool node_process_has_noticed(const struct machine *machine, uint32_t id)
     return (known != NULL && known->has_lost_entries) || member == NULL || member->votes == 0;
 }
 
+bool node_process_runs_script(const struct machine *machine)
+{
+    return machine->process != NULL && node_runs_long_script(machine->process);
+}
+
+bool node_process_logs_scripts(const struct machine *machine)
+{
+    return machine->process != NULL && node_process_node(machine)->entry_ms != 0;
+}
+
 uint64_t node_process_chain(const struct machine *machine, uint64_t index)
 {
     return storage_chain(node_process_node(machine)->storage, index);

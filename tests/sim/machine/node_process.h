@@ -22,6 +22,9 @@ uint64_t node_process_boot_of(const struct machine *machine, uint32_t id);
 bool node_process_has_noticed(const struct machine *machine, uint32_t id);
 /* The deadline that had passed when its newest turn began; 0: none. */
 uint64_t node_process_due_ns(const struct machine *machine);
+/* Whether a long script has begun and not ended; whether the entry that it is making has writes of scripts. */
+bool node_process_runs_script(const struct machine *machine);
+bool node_process_logs_scripts(const struct machine *machine);
 /* The chain of its log's entry at `index`, which it must have; without reading. */
 uint64_t node_process_chain(const struct machine *machine, uint64_t index);
 /* How many requests it has answered with "no leader" or "unknown". */

@@ -32,6 +32,8 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "server/os/stack.h"
+
 #define NS_PER_MS UINT64_C(1000000)
 #define LATE_PER_MILLE 20
 #define LATE_NS 100000u
@@ -124,6 +126,9 @@ struct os {
     int open_count;
     struct descriptor *spare; /* used before */
 
+    struct os_stack *stack; /* or NULL */
+    bool is_on_stack;
+
     struct descriptor *epoll; /* one set a process */
     struct descriptor **ready;
     int ready_count, ready_capacity;
@@ -196,6 +201,7 @@ void os_sim_free(struct os *os)
     free(os->table);
     free(os->ready);
     free(os->names);
+    stack_free(os->stack);
     free(os);
 }
 
@@ -394,6 +400,44 @@ static void on_net_changed(void *owner, struct net_end *end)
     mark_ready(descriptor);
 }
 
+/* -- Stacks -------------------------------------------------------------------------------------- */
+
+struct os_stack *os_stack_new(struct os *os, void (*function)(void *context), void *context)
+{
+    assert(os->stack == NULL);
+    return os->stack = stack_new(function, context);
+}
+
+bool os_stack_run(struct os *os, struct os_stack *stack)
+{
+    os->is_on_stack = true;
+    const bool has_returned = stack_run(stack);
+    if (!os->is_on_stack) /* os_sim_leave_stack() */
+        machine_leave(os->machine, os->machine->left, os->machine->left_code);
+    os->is_on_stack = false;
+    return has_returned;
+}
+
+void os_stack_pause(struct os *os, struct os_stack *stack)
+{
+    assert(os->is_on_stack);
+    stack_pause(stack);
+}
+
+void os_stack_free(struct os *os, struct os_stack *stack)
+{
+    stack_free(stack);
+    os->stack = NULL;
+}
+
+void os_sim_leave_stack(struct os *os)
+{
+    if (os == NULL || !os->is_on_stack)
+        return;
+    os->is_on_stack = false;
+    stack_pause(os->stack);
+}
+
 /* -- Time and chance ----------------------------------------------------------------------------- */
 
 /* A process that stands still is what happens here (machine_pause), and its clock goes on. */
@@ -407,12 +451,6 @@ uint64_t os_now_ns(struct os *os)
     os->machine->breath_calls++;
     machine_call(os->machine);
     return machine_now_ns(os->machine);
-}
-
-/* No other process takes the machine's processor. */
-uint64_t os_processor_ns(struct os *os)
-{
-    return os_now_ns(os);
 }
 
 uint32_t os_process_id(struct os *os)

@@ -13,6 +13,9 @@
 /* For a process that starts; freed with os_sim_free (descriptors are dropped without closing). */
 struct os *os_sim_new(struct machine *machine);
 void os_sim_free(struct os *os); /* accepts NULL */
+/* For machine_leave(). If the process is on a stack of its own, this does not return: the turn is left from the usual
+ * stack, since the sanitizer cannot follow a longjmp() from one to the other. */
+void os_sim_leave_stack(struct os *os);
 void os_sim_signal(struct os *os, int number);
 /* The machine's clock runs at another rate: armed timers are due at another time of the world. */
 void os_sim_clock_changed(struct os *os);

@@ -118,6 +118,10 @@ void oracle_step_end(struct oracle *oracle, int node, const struct raft *raft,
                      const struct raft_event *event, const struct raft_effects *effects);
 /* Clocks run at speeds with which leases promise nothing (raft/lease.h): S25 is off. */
 void oracle_expect_wild_clocks(struct oracle *oracle);
+/* S27: an entry with writes of scripts has the time at which they began. The first says that none has begun yet; the
+ * second, that the node's next entry is such a one. */
+void oracle_runs_no_script(struct oracle *oracle, int node);
+void oracle_logs_scripts(struct oracle *oracle, int node);
 /* The node keeps an entry in its log (not yet durable), one it made or received: S6. */
 void oracle_appended(struct oracle *oracle, int node, const struct entry *entry);
 /* The end of a turn : commits against the ledger (S8), state against it (S18).

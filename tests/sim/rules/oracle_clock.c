@@ -86,16 +86,29 @@ void clock_on_step(struct oracle *oracle, int slot, const struct raft *raft,
     node->clock_term = raft->term;
 }
 
+void oracle_runs_no_script(struct oracle *oracle, int node)
+{
+    oracle->nodes[node].scripts_ms = clock_of(&oracle->nodes[node]);
+}
+
+void oracle_logs_scripts(struct oracle *oracle, int node)
+{
+    oracle->nodes[node].logs_scripts = true;
+}
+
 void clock_on_entry(struct oracle *oracle, int slot, const struct entry *entry)
 {
     struct watched *node = &oracle->nodes[slot];
+    const uint64_t least_ms = node->logs_scripts ? node->scripts_ms : clock_of(node);
 
-    if (oracle->options.timeline != NULL && entry->clock_ms + ROUNDED_MS < clock_of(node))
+    if (oracle->options.timeline != NULL && entry->clock_ms + ROUNDED_MS < least_ms)
         trace_fail(oracle->options.trace, "S27",
                    "node %d makes entry %" PRIu64 " at %" PRIu64 " ms of the log clock, and knows "
                    "that %" PRIu64 " ms have passed",
-                   slot, entry->index, entry->clock_ms, clock_of(node));
-    set_clock(node, entry->clock_ms);
+                   slot, entry->index, entry->clock_ms, least_ms);
+    if (!node->logs_scripts || entry->clock_ms > clock_of(node))
+        set_clock(node, entry->clock_ms);
+    node->logs_scripts = false;
 }
 
 /* The newest leader; NULL: it is none any more. */

@@ -133,6 +133,8 @@ struct watched { /* a node */
     uint64_t now_ms; /* its own time, in its newest step */
     uint64_t clock_ms,
         clock_at_ms;     /* its log clock showed that at least, when its own time was this */
+    uint64_t scripts_ms; /* and that, before its newest scripts began */
+    bool logs_scripts;
     uint64_t clock_term; /* whose leader it has last heard */
 
     struct follower followers[RAFT_VOTERS_MAX]; /* by slots, while it leads */

@@ -32,6 +32,7 @@ static void draw_plan(struct script_run *run)
         .output_bytes = 4 << 20,
         .client_memory_bytes = 16 << 20,
         .request_timeout_ms = 10000,
+        .script_ms = 60000,
         .uncommitted_bytes = 8 << 20,
         .batch_bytes = 256 * 1024,
         .store_bytes = 64 << 20,

@@ -22,8 +22,9 @@ PAUSE_SECONDS = 0.05  # before a client tries again
 
 # Errors that faults explain. CLOSED and UNSENT are the client's own words: for a request whose connection has ended
 # before the reply, and for one that found no connection.
-WITHOUT_EFFECT = ("CLUSTERDOWN", "LOADING", "TRYAGAIN", "NOTDONE", "OOM", "EXECABORT", "UNSENT",
-                  "ERR the script has taken too long")
+WITHOUT_EFFECT = ("CLUSTERDOWN", "LOADING", "TRYAGAIN", "NOTDONE", "OOM", "EXECABORT", "UNSENT", "BUSY",
+                  "ERR two busy leaders were lost", "ERR Script killed",
+                  "ERR the script has taken too long")  # of the released version
 IN_DOUBT = ("UNKNOWN", "CLOSED")
 
 _words = itertools.count()
