@@ -37,6 +37,10 @@ def has_php_redis():
     return succeeds(["php", "-r", "exit((int)!extension_loaded('redis'));"])
 
 
+def has_laravel():
+    return has_php_redis() and all(os.path.isdir(f"/usr/share/php/Illuminate/{part}") for part in ("Queue", "Redis"))
+
+
 def has_ruby_redis():
     return succeeds(["ruby", "-e", "require 'redis'"])
 
