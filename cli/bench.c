@@ -12,7 +12,7 @@
 #define CLIENTS 20
 #define CLIENTS_MAX 1000
 #define VALUE_BYTES 100
-#define VALUE_BYTES_MAX (1u << 20)
+#define VALUE_BYTES_MAX (64u << 20) /* the highest ValueBytes */
 #define SECONDS_MS 3000
 #define KEYS 1000
 #define KEY_TTL_MS "60000" /* the keys expire by themselves, even if the benchmark is interrupted */
@@ -36,8 +36,10 @@ struct bench {
 
 static void send_request(struct bench *bench, int i, bool writes)
 {
+    /* Larger values get fewer keys, so that all of them take at most KEYS MiB of the store. */
+    const uint32_t keys = KEYS / (uint32_t)(1 + (bench->value_size - 1) / (1u << 20));
     char key[32];
-    int size = snprintf(key, sizeof key, "raftkv-bench:%" PRIu32, bench->requests++ % KEYS);
+    int size = snprintf(key, sizeof key, "raftkv-bench:%" PRIu32, bench->requests++ % keys);
     const struct store_word words[] = {
         writes ? (struct store_word)STORE_TEXT("SET") : (struct store_word)STORE_TEXT("GET"),
         { key, (size_t)size },

@@ -375,7 +375,6 @@ static int refuse_other_version(const struct store_answer *error)
 int store_refused(const struct store *store, const struct store_answer *error)
 {
     /* Redis's words for a value that is too long. More may follow. */
-    static const char too_large[] = "ERR Protocol error: invalid bulk length";
     const char *text = (const char *)error->bytes;
     int exit_code = CLI_NO;
 
@@ -389,7 +388,9 @@ int store_refused(const struct store *store, const struct store_answer *error)
         return refuse_other_version(error);
     if (store_is_of_type(error))
         return cli_say(CLI_NO, "the value is no string: `raftkv scan --long` prints it");
-    if (error->size >= sizeof too_large - 1 && memcmp(text, too_large, sizeof too_large - 1) == 0)
+    /* Release 0.2.0 has the second words. */
+    if (begins_with(error, "ERR a value has at most") ||
+        begins_with(error, "ERR Protocol error: invalid bulk length:"))
         return cli_say(CLI_NO, "the value is larger than the node takes (ValueBytes)");
     /* stops at the line end at the latest */
     size_t code_size = strspn(text, "ABCDEFGHIJKLMNOPQRSTUVWXYZ");

@@ -63,7 +63,8 @@ static inline void mix_stripe(uint64_t lanes[LANES], const uint8_t *stripe)
     lanes[3] = fold(lanes[3] ^ load_u64(stripe + 24), keys[3]);
 }
 
-static uint64_t chain_of(const uint8_t *bytes, uint32_t size, uint64_t previous)
+static uint64_t chain_of(const uint8_t *bytes, uint32_t size, uint64_t previous,
+                         struct steps *steps)
 {
     uint8_t header[ENTRY_HEADER_SIZE];
     memcpy(header, bytes, sizeof header);
@@ -75,8 +76,10 @@ static uint64_t chain_of(const uint8_t *bytes, uint32_t size, uint64_t previous)
     mix_stripe(lanes, header + STRIPE);
 
     uint32_t at = ENTRY_HEADER_SIZE;
-    for (; size - at >= STRIPE; at += STRIPE)
-        mix_stripe(lanes, bytes + at);
+    while (size - at >= STRIPE)
+        for (size_t left = steps_piece(steps, size - at); left >= STRIPE;
+             left -= STRIPE, at += STRIPE)
+            mix_stripe(lanes, bytes + at);
     if (at < size) {
         uint8_t last[STRIPE] = { 0 };
         memcpy(last, bytes + at, size - at);
@@ -87,6 +90,17 @@ static uint64_t chain_of(const uint8_t *bytes, uint32_t size, uint64_t previous)
     for (int i = 0; i < LANES; i++)
         hash = fold(hash ^ lanes[i], keys[LANES - 1 - i]);
     return fold(hash ^ hash >> 32, keys[5]);
+}
+
+static uint32_t sum_of(const uint8_t *bytes, uint32_t size, struct steps *steps)
+{
+    uint32_t sum = 0;
+
+    for (size_t at = AT_SIZE, piece; at < size; at += piece) {
+        piece = steps_piece(steps, size - at);
+        sum = crc32c(sum, bytes + at, piece);
+    }
+    return sum;
 }
 
 /* The size that an entry of this kind must have, with its header; 0: any size. */
@@ -101,7 +115,7 @@ static uint32_t kind_size(uint16_t kind)
     }
 }
 
-void entry_seal(uint8_t *bytes, uint64_t chain, struct entry *entry)
+void entry_seal(uint8_t *bytes, uint64_t chain, struct entry *entry, struct steps *steps)
 {
     assert(entry->size >= ENTRY_HEADER_SIZE);
     assert(entry->term >= 1);
@@ -117,9 +131,9 @@ void entry_seal(uint8_t *bytes, uint64_t chain, struct entry *entry)
     store_u64(bytes + AT_INDEX, entry->index);
     store_u64(bytes + AT_CLOCK, entry->clock_ms);
     store_u32(bytes + AT_COUNT, entry->count);
-    entry->chain = chain_of(bytes, entry->size, chain);
+    entry->chain = chain_of(bytes, entry->size, chain, steps);
     store_u64(bytes + AT_CHAIN, entry->chain);
-    store_u32(bytes + AT_SUM, crc32c(0, bytes + AT_SIZE, entry->size - AT_SIZE));
+    store_u32(bytes + AT_SUM, sum_of(bytes, entry->size, steps));
 
     entry->version = ENTRY_VERSION;
     entry->group = ENTRY_GROUP;
@@ -158,7 +172,8 @@ void entry_read(const uint8_t *bytes, struct entry *entry)
     };
 }
 
-enum entry_fault entry_parse(const uint8_t *bytes, size_t size, struct entry *entry)
+enum entry_fault entry_parse(const uint8_t *bytes, size_t size, struct entry *entry,
+                             struct steps *steps)
 {
     if (size < ENTRY_HEADER_SIZE)
         return ENTRY_CUT;
@@ -167,7 +182,7 @@ enum entry_fault entry_parse(const uint8_t *bytes, size_t size, struct entry *en
         return ENTRY_BAD_FIELD;
     if (claimed > size)
         return ENTRY_CUT;
-    if (crc32c(0, bytes + AT_SIZE, claimed - AT_SIZE) != load_u32(bytes + AT_SUM))
+    if (sum_of(bytes, claimed, steps) != load_u32(bytes + AT_SUM))
         return ENTRY_BAD_SUM;
     /* The other fields can only be interpreted once the version is known. */
     uint16_t version = load_u16(bytes + AT_VERSION);
@@ -182,9 +197,9 @@ enum entry_fault entry_parse(const uint8_t *bytes, size_t size, struct entry *en
     return ENTRY_GOOD;
 }
 
-bool entry_follows(const struct entry *entry, uint64_t chain)
+bool entry_follows(const struct entry *entry, uint64_t chain, struct steps *steps)
 {
-    return chain_of(entry->bytes, entry->size, chain) == entry->chain;
+    return chain_of(entry->bytes, entry->size, chain, steps) == entry->chain;
 }
 
 bool entry_kind_known(uint16_t kind)

@@ -23,12 +23,14 @@
 #include <stdint.h>
 
 #include "server/base/shared.h"
+#include "server/base/steps.h"
 #include "server/members.h"
 
 #define ENTRY_HEADER_SIZE 64
-/* The largest entry: a value of 64 MiB with its key and headers, and some spare room. A node
- * accepts entries of this size from others, whatever its own limits are. */
-#define ENTRY_SIZE_MAX (65u << 20)
+/* The largest entry: a call of 256 MiB with its headers, and some spare room. A node accepts
+ * entries of this size from others, whatever its own limits are. Below ENTRY_LEVEL_0_3, no entry has
+ * more than 65 MiB. */
+#define ENTRY_SIZE_MAX (257u << 20)
 #define ENTRY_VERSION 1
 #define ENTRY_GROUP 0
 /* Older programs take the mark for a number of commands, and apply about so many in a turn. */
@@ -95,8 +97,10 @@ struct entry {
 
 /* Encodes an entry with the kind, term, index, clock_ms, count and size of `entry`. The payload
  * must already be in `bytes`, after the room for the header. Writes the header, computes the chain
- * (from `chain`, that of the previous entry) and the checksum, and completes `entry`. */
-void entry_seal(uint8_t *bytes, uint64_t chain, struct entry *entry);
+ * (from `chain`, that of the previous entry) and the checksum, and completes `entry`.
+ *
+ * Here and below, `steps` counts the work on the entry's bytes; it may be NULL. */
+void entry_seal(uint8_t *bytes, uint64_t chain, struct entry *entry, struct steps *steps);
 
 enum entry_fault {
     ENTRY_GOOD,
@@ -108,13 +112,14 @@ enum entry_fault {
 
 /* Decodes the entry at the front of `bytes`. `entry` is set only for ENTRY_GOOD; for
  * ENTRY_BAD_VERSION, only its `version`. `shared` is NULL. */
-enum entry_fault entry_parse(const uint8_t *bytes, size_t size, struct entry *entry);
+enum entry_fault entry_parse(const uint8_t *bytes, size_t size, struct entry *entry,
+                             struct steps *steps);
 /* Decodes bytes that were sealed or parsed before and have not changed, without checks. */
 void entry_read(const uint8_t *bytes, struct entry *entry);
 /* The size given in the bytes at the front; 0 if there are fewer than 8. It may be wrong. */
 uint32_t entry_claimed_size(const uint8_t *bytes, size_t size);
 
-bool entry_follows(const struct entry *entry, uint64_t chain);
+bool entry_follows(const struct entry *entry, uint64_t chain, struct steps *steps);
 bool entry_kind_known(uint16_t kind);
 /* Writes a genesis payload (at most ENTRY_GENESIS_SIZE_MAX bytes) and returns its size. */
 size_t entry_genesis_encode(uint8_t *payload, const struct entry_genesis *genesis);

@@ -21,12 +21,15 @@ bool buffer_reserve(struct buffer *buffer, size_t room)
     size_t capacity = BUFFER_BYTES_MIN;
     while (capacity < wanted)
         capacity *= 2;
-    uint8_t *memory = malloc(capacity);
+    /* realloc() moves the pages of a large block, and copies nothing. */
+    const bool is_moved = buffer->start == 0 && buffer->size > BUFFER_BYTES_KEPT;
+    uint8_t *memory = realloc(is_moved ? buffer->memory : NULL, capacity);
     if (memory == NULL)
         return false;
-    if (buffer->size > 0)
+    if (!is_moved && buffer->size > 0)
         memcpy(memory, buffer->memory + buffer->start, buffer->size);
-    free(buffer->memory);
+    if (!is_moved)
+        free(buffer->memory);
     buffer->memory = memory;
     buffer->capacity = capacity;
     buffer->start = 0;

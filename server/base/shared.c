@@ -13,6 +13,15 @@ struct shared *shared_new(struct os *os, size_t size)
     return shared;
 }
 
+struct shared *shared_resize(struct shared *shared, size_t size)
+{
+    assert(shared == NULL || shared->holders == 1);
+    shared = realloc(shared, sizeof *shared + size);
+    if (shared != NULL)
+        shared->holders = 1;
+    return shared;
+}
+
 struct shared *shared_hold(struct shared *shared)
 {
     assert(shared->holders > 0);

@@ -19,3 +19,5 @@ struct shared {
 struct shared *shared_new(struct os *os, size_t size); /* with one holder; NULL: out of memory */
 struct shared *shared_hold(struct shared *shared);     /* adds a holder; returns it */
 void shared_drop(struct shared *shared);               /* accepts NULL; the last holder frees it */
+/* Like realloc(), for the only holder. */
+struct shared *shared_resize(struct shared *shared, size_t size);

@@ -45,12 +45,21 @@ static inline void steps_add_bytes(struct steps *steps, size_t size)
     steps_add_many(steps, 1 + size / STEPS_BYTES);
 }
 
-/* memcpy() of any size. */
+/* The size of the next piece of `left` bytes, which it counts. `steps` may be NULL. */
+static inline size_t steps_piece(struct steps *steps, size_t left)
+{
+    const size_t size = left < STEPS_PIECE_BYTES ? left : STEPS_PIECE_BYTES;
+
+    if (steps != NULL)
+        steps_add_bytes(steps, size);
+    return size;
+}
+
+/* memcpy() of any size, also of 0 bytes. `steps` may be NULL. */
 static inline void steps_copy(struct steps *steps, void *to, const void *from, size_t size)
 {
-    for (size_t at = 0; at < size; at += STEPS_PIECE_BYTES) {
-        const size_t piece = size - at < STEPS_PIECE_BYTES ? size - at : STEPS_PIECE_BYTES;
+    for (size_t at = 0, piece; at < size; at += piece) {
+        piece = steps_piece(steps, size - at);
         memcpy((uint8_t *)to + at, (const uint8_t *)from + at, piece);
-        steps_add_bytes(steps, piece);
     }
 }

@@ -7,7 +7,8 @@
  *                              for operators. The limit leaves descriptors for peers and files
  *     no descriptors left      a spare one is used to send a refusal; then accepting pauses
  *     endless requests         a budget of bytes and requests a turn, round-robin
- *     does not read replies    is not read beyond `output_soft`, and closed beyond `output_max`
+ *     does not read replies    is not read beyond `output_soft`; a subscriber is closed beyond
+ *                              `output_max`
  *     asks for large values    reads wait until there is room for their replies
  *     never ends a request     gets an error and is closed after the request time-out
  *     writes faster than disks writes wait; those of the text protocol with a reply are refused
@@ -401,8 +402,8 @@ static uint32_t connections_within(const struct clients_limits *limits, int desc
     return all - reserved < limits->connections ? all - reserved : limits->connections;
 }
 
-/* Raises the limits if needed, so that one reply with the largest value fits beside the small
- * ones. */
+/* Raises the limits if needed, so that a pipeline of small replies fits the output, and two such with
+ * the largest value fit the memory. */
 static void set_limits(struct clients *clients, const struct clients_limits *limits)
 {
     clients->limits = *limits;
@@ -410,13 +411,13 @@ static void set_limits(struct clients *clients, const struct clients_limits *lim
     if (clients->limits.pipeline == 0)
         clients->limits.pipeline = 1;
 
-    size_t least = (size_t)limits->value_bytes + OUTPUT_MARGIN +
-                   (size_t)clients->limits.pipeline * SMALL_REPLY_BYTES;
-    clients->output_max = limits->output_bytes > least ? limits->output_bytes : least;
-    clients->output_soft = clients->output_max - least;
-    if (clients->output_soft > clients->output_max / 4)
-        clients->output_soft = clients->output_max / 4;
-    clients->memory_max = limits->memory_bytes > 2 * least ? limits->memory_bytes : 2 * least;
+    const size_t small = OUTPUT_MARGIN + (size_t)clients->limits.pipeline * SMALL_REPLY_BYTES;
+    const uint64_t least = 2 * ((uint64_t)limits->value_bytes + small);
+    clients->output_max = limits->output_bytes > small ? limits->output_bytes : small;
+    clients->output_soft = clients->output_max / 4;
+    clients->memory_max = limits->memory_bytes > least ? limits->memory_bytes : least;
+    clients->request_max =
+        clients->memory_max < KV_CALL_SIZE_MAX ? clients->memory_max : KV_CALL_SIZE_MAX;
 }
 
 void clients_set_level(struct clients *clients, uint32_t level, uint32_t level_soon)

@@ -11,8 +11,8 @@
  *
  * Limits. While a connection has too many unanswered requests or too many unsent bytes of replies,
  * it is not read and its buffered input is not parsed, so the client is slowed down (backpressure).
- * Beyond `output_bytes` it is closed. All buffers together stay within `memory_bytes`. An idle
- * connection holds no buffer.
+ * Messages cannot be slowed down, so a subscriber is closed beyond `output_bytes`. All buffers
+ * together stay within `memory_bytes`. An idle connection holds no buffer.
  *
  * Operators. CLIENTS_OPERATORS_MAX connections beyond the limit are accepted for requests that are
  * not about keys, so that an operator can inspect and repair a node whose connections are all in
@@ -113,6 +113,12 @@ void clients_change_limits(struct clients *clients, const struct clients_limits 
  * command of a higher level waits if that level comes soon, and is refused otherwise. Commands of
  * ENTRY_LEVEL_CALLS always pass: the leader holds them until it has raised the level. */
 void clients_set_level(struct clients *clients, uint32_t level, uint32_t level_soon);
+
+/* Whether the request needs ENTRY_LEVEL_0_3 for its size. The owner gets none below that level. */
+bool client_is_too_large_for_older(const struct request *request);
+#define CLIENT_TOO_LARGE_FOR_OLDER \
+    "more than 65536 words or 64 MiB at once need the new version on all nodes: upgrade the " \
+    "others"
 
 /* Tells clients that follow a Sentinel that the leader, or its address, has changed. `place`: "HOST
  * PORT". */

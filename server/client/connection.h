@@ -53,8 +53,7 @@ struct client {
     struct session *session; /* if the client speaks RESP; else NULL */
 
     struct output output;
-    uint64_t reserved_bytes;   /* estimated size of the replies of pending reads */
-    uint64_t over_limit_bytes; /* size of a value in the output that exceeds this node's limits */
+    uint64_t reserved_bytes; /* estimated size of the replies of pending reads */
     uint32_t outstanding;
     uint32_t proof; /* by what it has logged in (redis/rights.h) */
 
@@ -133,10 +132,11 @@ struct clients {
     struct reactor *reactor;
     struct clients_owner owner;
     struct clients_limits limits;
-    /* A connection whose output is larger than `output_max` is closed. One with more than
-     * `output_soft` is neither read nor parsed. */
+    /* A connection whose output is larger than `output_max` is closed by its next message. One with
+     * more than `output_soft` is neither read nor parsed. */
     size_t output_max, output_soft;
     uint64_t memory_max;
+    size_t request_max; /* bytes of one command in RESP */
 
     struct listener *listener;
     bool is_stopped;
@@ -243,13 +243,12 @@ uint64_t clients_memory(const struct clients *clients);
  * oldest unfinished requests, then the slowest readers. Returns false if that is not enough. */
 bool clients_make_room(struct clients *clients, const struct client *client, size_t size);
 void client_put_reply(struct client *client, const struct reply *reply);
-/* Adds bytes of a reply. Call client_end_reply() after the last ones. */
+/* Adds bytes of a reply. Call client_queue_flush() after the last ones. */
 void client_put(struct client *client, const void *bytes, size_t size);
 /* Adds the bytes of a value, without a copy if it has a keeper. client_put_value() also adds a line
  * end. */
 void client_put_bytes(struct client *client, const struct kv_answer *value);
 void client_put_value(struct client *client, const struct kv_answer *value);
-void client_end_reply(struct client *client);
 /* Returns this many of client->reserved_bytes for use by others. */
 void client_release_reserved(struct client *client, uint64_t bytes);
 

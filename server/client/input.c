@@ -46,8 +46,11 @@ static uint64_t reply_cost(const struct client *client, struct request *request)
         return 0;
     if (clients->owner.value_size == NULL)
         return clients->limits.value_bytes + VALUE_REPLY_OVERHEAD;
+    /* The owner keeps a copy of a read. */
+    const bool is_long_read = is_call && request->call.arguments_size > CLIENT_TURN_BYTES &&
+                              !kv_call_changes(&request->call);
     return (uint64_t)clients->owner.value_size(clients->owner.context, client, request) +
-           VALUE_REPLY_OVERHEAD;
+           VALUE_REPLY_OVERHEAD + (is_long_read ? request->call.arguments_size : 0);
 }
 
 /* Whether there is room for the reply to a read. The replies of pending reads must fit the limit of
@@ -175,8 +178,24 @@ static enum users_need need_of(const struct client *client, const struct request
     return is_snapshot ? USERS_WANTED : USERS_NEEDED;
 }
 
+bool client_is_too_large_for_older(const struct request *request)
+{
+    const struct kv_call *call = &request->call;
+
+    if (request->type != REQUEST_CALL && request->type != REQUEST_SCRIPT &&
+        request->type != REQUEST_WAIT)
+        return false;
+    return kv_command_of(call).value_size > KV_VALUE_SIZE_MAX ||
+           (request->type == REQUEST_SCRIPT ? call->count : kv_call_words(call)) >
+               KV_CALL_ARGUMENTS_MAX;
+}
+
 static enum step offer(struct client *client, struct request *request)
 {
+    static const struct reply too_large = { .type = REPLY_ERROR,
+                                            .error = REPLY_REFUSED,
+                                            .text = CLIENT_TOO_LARGE_FOR_OLDER };
+    const struct clients *clients = client->clients;
     const bool is_text = client->session == NULL && !client_is_stream(client);
     struct kv_argument denied;
     const char *why = is_text ? rights_check_text(client->rights, request, &denied) : NULL;
@@ -187,6 +206,12 @@ static enum step offer(struct client *client, struct request *request)
         session_note_denied(client, rights_reason(why), &denied, NULL);
     if (why != NULL || !retries_allow(client, request, &refusal))
         return refuse(client, request, &refusal);
+    /* The node at the other end of a stream has checked it, and may know the level sooner. */
+    if (clients->level < ENTRY_LEVEL_0_3 && !client_is_stream(client) &&
+        client_is_too_large_for_older(request))
+        return clients->level_soon >= ENTRY_LEVEL_0_3 && !clients->is_stopped
+                   ? STEP_HELD
+                   : refuse(client, request, &too_large);
     if (!client_await_users(client, need_of(client, request), &step))
         return step;
     if (!client_may_ask(client, request)) {
@@ -562,7 +587,8 @@ static void answer_unfinished(struct client *client)
     uint32_t limit_ms = client->clients->limits.request_timeout_ms;
     char missing[TEXT_MISSING_MAX], text[TEXT_MISSING_MAX + 64];
     struct reply reply = { .type = REPLY_ERROR, .error = REPLY_MALFORMED, .text = text };
-    if (leftover_size(client) == 0 || client->swallow != 0 || client_is_stream(client))
+    if (leftover_size(client) == 0 || client->swallow != 0 || client_is_stream(client) ||
+        (client->session != NULL && resp_has_rest(&client->session->rest)))
         return;
     if (client->session != NULL)
         snprintf(missing, sizeof missing, "the request is not complete");

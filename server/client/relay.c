@@ -3,15 +3,13 @@
 #include <string.h>
 
 #include "server/base/endian.h"
+#include "server/client/encode.h"
 
 enum wire_request {
     WIRE_CALL = 15,
     WIRE_INDEX = 17,
     WIRE_SCRIPT = 18,
 };
-
-/* The size of a call with the longest key and value. */
-#define RELAY_CALL_SIZE_MAX (KV_VALUE_SIZE_MAX + KV_KEY_SIZE_MAX + KV_CALL_HEADER_SIZE + 8)
 
 /* -- Requests ---------------------------------------------------------------------------------- */
 
@@ -34,7 +32,7 @@ struct relay_request relay_make_request(const struct request *request)
     return made;
 }
 
-void relay_encode_request(const struct relay_request *request, uint8_t *bytes)
+void relay_encode_request(const struct relay_request *request, uint8_t *bytes, struct steps *steps)
 {
     store_u32(bytes, (uint32_t)request->size);
     bytes[4] = request->type;
@@ -46,14 +44,14 @@ void relay_encode_request(const struct relay_request *request, uint8_t *bytes)
     store_u32(bytes + 24, 0);
     store_u32(bytes + 28, (uint32_t)(request->rights >> 32));
     if (request->call != NULL)
-        kv_call_encode(request->call, bytes + RELAY_REQUEST_SIZE);
+        encode_call(request->call, bytes + RELAY_REQUEST_SIZE, steps);
 }
 
 static bool is_request_header(const uint8_t *bytes)
 {
     const uint32_t call_size = load_u32(bytes + 8);
 
-    if (call_size > RELAY_CALL_SIZE_MAX || load_u32(bytes) != RELAY_REQUEST_SIZE + call_size ||
+    if (call_size > KV_CALL_SIZE_MAX || load_u32(bytes) != RELAY_REQUEST_SIZE + call_size ||
         (bytes[5] != 0 && bytes[5] != 2) || load_u16(bytes + 6) != 0 || load_u32(bytes + 24) != 0)
         return false;
     if (bytes[4] == WIRE_INDEX)
@@ -87,8 +85,11 @@ enum relay_status relay_decode_request(const uint8_t *bytes, size_t size, struct
     bool is_call = request->type == REQUEST_SCRIPT
                        ? kv_call_parse(call, call_size, &request->call)
                        : kv_call_decode(call, call_size, &request->call);
-    return is_call && kv_command_of(&request->call).value_size <= KV_VALUE_SIZE_MAX ? RELAY_WHOLE
-                                                                                    : RELAY_BROKEN;
+    if (!is_call)
+        return RELAY_BROKEN;
+    const struct kv_command command = kv_command_of(&request->call);
+    return command.type == KV_CALL || command.value_size <= KV_VALUE_SIZE_MAX ? RELAY_WHOLE
+                                                                              : RELAY_BROKEN;
 }
 
 /* -- Answers ----------------------------------------------------------------------------------- */

@@ -20,6 +20,7 @@
 #pragma once
 
 #include "kv/call.h"
+#include "server/base/steps.h"
 #include "server/client/request.h"
 
 #define RELAY_REQUEST_SIZE 32
@@ -35,7 +36,7 @@ struct relay_request {
     size_t size;
 };
 struct relay_request relay_make_request(const struct request *request);
-void relay_encode_request(const struct relay_request *request, uint8_t *bytes);
+void relay_encode_request(const struct relay_request *request, uint8_t *bytes, struct steps *steps);
 
 enum relay_status { RELAY_NEED_MORE, RELAY_WHOLE, RELAY_BROKEN };
 /* Reads the request at the front, which borrows its bytes. `size_needed` is the size of the whole

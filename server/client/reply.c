@@ -74,7 +74,11 @@ static void put_shared(struct client *client, const void *bytes, size_t size, st
         return;
     struct clients *clients = client->clients;
     struct output *output = &client->output;
-    bool is_put = clients_make_room(clients, client, output_growth(output, size));
+    const size_t growth = output_growth(output, size);
+    /* No other connection is closed for one that has half of the memory. */
+    bool is_put = output->size > clients->memory_max / 2
+                      ? has_room(clients, growth)
+                      : clients_make_room(clients, client, growth);
     if (is_put && shared != NULL)
         is_put = output_lend(output, &clients->pool, bytes, size, shared);
     else if (is_put)
@@ -114,13 +118,16 @@ static void put_text(struct client *client, const struct text_printed *printed)
         client_put_value(client, printed->value);
 }
 
-/* A value from a node with higher limits may exceed this node's limits. Its size is then added to
- * the limits. */
 void client_put_bytes(struct client *client, const struct kv_answer *value)
 {
-    if (value->size > client->clients->limits.value_bytes)
-        client->over_limit_bytes = value->size;
-    put_shared(client, value->bytes, value->size, value->keeper);
+    if (value->keeper != NULL) {
+        put_shared(client, value->bytes, value->size, value->keeper);
+        return;
+    }
+    for (size_t at = 0, size; at < value->size; at += size) {
+        size = steps_piece(&client->clients->owner.steps, value->size - at);
+        put_shared(client, value->bytes + at, size, NULL);
+    }
 }
 
 void client_put_value(struct client *client, const struct kv_answer *value)
@@ -134,6 +141,7 @@ static void put_piece(struct client *client, const struct relay_piece *piece)
     uint8_t head[RELAY_PIECE_SIZE];
     struct kv_answer bytes;
 
+    steps_add(&client->clients->owner.steps);
     relay_encode_piece(piece, head, &bytes);
     client_put(client, head, sizeof head);
     if (bytes.size > 0)
@@ -164,7 +172,7 @@ static void end_told(struct client *client, bool noreply)
         session_end_told(client);
     } else if (client_is_stream(client)) {
         put_piece(client, &(struct relay_piece){ .kind = RELAY_END });
-        client_end_reply(client);
+        client_queue_flush(client);
     } else if (!noreply) {
         close_unanswered(client);
     }
@@ -199,15 +207,7 @@ void client_put_reply(struct client *client, const struct reply *reply)
         text_print(reply, &printed);
         put_text(client, &printed);
     }
-    client_end_reply(client);
-}
-
-void client_end_reply(struct client *client)
-{
     client_queue_flush(client);
-    if (client->output.size > client->clients->output_max + client->over_limit_bytes)
-        client_close_later(client, "slow reader: too many bytes of replies unread (OutputBytes)",
-                           &client->clients->stats.closed_slow_reader);
 }
 
 /* What to send instead of a value that is too large. It may be from a node with higher limits. */
@@ -385,8 +385,6 @@ static void send_some(struct client *client)
         output_consume(&client->output, &clients->pool, (size_t)sent);
         clients->unsent_bytes -= (size_t)sent;
         clients->memory_was_released = true;
-        if (client->output.size == 0)
-            client->over_limit_bytes = 0;
     }
     bool is_newly_stalled = client->is_send_blocked && !is_linked(&client->in_stalled);
     if (has_progress || is_newly_stalled)

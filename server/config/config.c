@@ -27,15 +27,10 @@ static int check_numbers(const struct config *config, struct error *error)
         { "ElectionMinMs", config->election_ms_min, 2ull * config->heartbeat_ms,
           "twice HeartbeatMs, or one late heartbeat would start an election" },
         { "ElectionMaxMs", config->election_ms_max, config->election_ms_min, "ElectionMinMs" },
-        { "Limits.OutputBytes", limits->output_bytes, 2ull * limits->value_bytes,
-          "twice Limits.ValueBytes" },
         { "Limits.ClientMemoryBytes", limits->client_memory_bytes, limits->output_bytes,
           "Limits.OutputBytes" },
-        { "Limits.UncommittedBytes", limits->uncommitted_bytes, 2ull * limits->value_bytes,
-          "twice Limits.ValueBytes" },
-        { "Limits.SegmentBytes", limits->segment_bytes,
-          (uint64_t)limits->batch_bytes + limits->value_bytes + (1u << 20),
-          "Limits.BatchBytes + Limits.ValueBytes + 1 MiB, so that it holds the largest entry" },
+        { "Limits.SegmentBytes", limits->segment_bytes, (uint64_t)limits->batch_bytes + (1u << 20),
+          "Limits.BatchBytes + 1 MiB, so that it holds a batch" },
     };
 
     for (size_t i = 0; i < sizeof(rules) / sizeof(rules[0]); i++)
@@ -328,23 +323,6 @@ const struct config_server *config_find(const struct config *config, uint32_t id
 
 /* -- Warnings ---------------------------------------------------------------------------------- */
 
-/* Measured: docs/configuration.md, 'Large values'. */
-#define CALM_VALUE_BYTES (32u << 20)
-#define LARGE_VALUE_ELECTION_MS 800u
-
-static bool may_cost_the_lead(const struct config *config, struct error *warning)
-{
-    if (config->limits.value_bytes <= CALM_VALUE_BYTES ||
-        config->election_ms_min >= LARGE_VALUE_ELECTION_MS)
-        return false;
-    (void)error_set(
-        warning, -EINVAL,
-        "%s: warning: with Limits.ValueBytes over %u, a large value can cost a leader its lead: "
-        "raise ElectionMinMs from %" PRIu32 " to %u, and ElectionMaxMs with it",
-        config->file, CALM_VALUE_BYTES, config->election_ms_min, LARGE_VALUE_ELECTION_MS);
-    return true;
-}
-
 bool config_needs_certificates(const struct config *config)
 {
     return config->client_tls == CONFIG_TLS_REQUIRE && config->needs_client_certificate;
@@ -379,8 +357,6 @@ bool config_warning(const struct config *config, bool (*is_public)(const char *p
                     { "ClusterKeyFile", config->cluster_key_file },
                     { "CertificateKeyFile", config->certificate_key_file } };
 
-    if (may_cost_the_lead(config, warning) && i-- == 0)
-        return true;
     for (size_t k = 0; k < sizeof secrets / sizeof secrets[0]; k++) {
         if (!is_public(secrets[k].file) || i-- != 0)
             continue;

@@ -43,7 +43,7 @@ struct config_limits {
     uint32_t value_bytes;         /* ValueBytes: one value */
     uint32_t clients;             /* Clients: connections */
     uint32_t pipeline;            /* Pipeline: unanswered requests of one connection */
-    uint32_t output_bytes;        /* OutputBytes: unread replies of one connection */
+    uint32_t output_bytes;        /* OutputBytes: unread replies hold back requests */
     uint64_t client_memory_bytes; /* ClientMemoryBytes: buffers of all connections in total */
     uint32_t request_timeout_ms;  /* RequestTimeoutMs: from a request's first byte to its last */
     uint32_t script_ms;           /* ScriptMs: the longest script, by the clock */

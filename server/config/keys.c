@@ -383,7 +383,7 @@ static const struct key server_keys[] = {
 
 static const struct key limit_keys[] = {
     LIMIT("KeyBytes", key_bytes, 1 * KIB, 250, 64 * KIB - 1),
-    LIMIT("ValueBytes", value_bytes, 1 * MIB, 1, 64 * MIB),
+    LIMIT("ValueBytes", value_bytes, 32 * MIB, 1, 64 * MIB),
     LIMIT("Clients", clients, 10000, 1, 1000000),
     LIMIT("Pipeline", pipeline, 1024, 1, 65536),
     LIMIT("OutputBytes", output_bytes, 64 * MIB, 1 * MIB, 2 * GIB),
@@ -513,6 +513,15 @@ static int read_servers(const struct section *section, const struct key *key, co
     return 0;
 }
 
+/* A node with little memory for its clients must still have room for a few values at once. */
+static void lower_value_bytes(struct config_limits *limits)
+{
+    const uint64_t quarter = limits->client_memory_bytes / 4;
+
+    if (quarter < limits->value_bytes)
+        limits->value_bytes = (uint32_t)(quarter > MIB ? quarter : MIB);
+}
+
 static int read_limits(const struct section *section, const struct key *key, const cJSON *value)
 {
     struct section limits = { .prefix = "Limits.",
@@ -522,7 +531,10 @@ static int read_limits(const struct section *section, const struct key *key, con
 
     if (!cJSON_IsObject(value))
         return set_wrong_type(section, key, "an object", value);
-    return read_section(&limits, value);
+    int code = read_section(&limits, value);
+    if (cJSON_GetObjectItem(value, "ValueBytes") == NULL)
+        lower_value_bytes(limits.target);
+    return code;
 }
 
 /* -- The whole tree ---------------------------------------------------------------------------- */

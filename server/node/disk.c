@@ -7,6 +7,9 @@
 #include "server/node/start.h"
 #include "server/node/state.h"
 
+/* A large entry has more time to commit: enough for links and disks of 8 MiB a second. */
+#define STALL_NS_PER_MIB (125 * NODE_NS_PER_MS)
+
 /* Saves term and vote. A full disk may not even have room for them. Then nothing that Raft asked
  * for later is flushed, so Raft promises nothing until they are saved. */
 static void save_vote(struct node *node)
@@ -68,10 +71,10 @@ void node_on_flushed(void *owner, uint32_t events)
 
 bool node_has_room(const struct node *node)
 {
-    size_t largest = node_largest_entry(node->config);
+    size_t usual = node_usual_entry(node->config);
     uint32_t refused = node->disk.refused_bytes;
 
-    return storage_expects_room(node->storage, largest > refused ? largest : refused);
+    return storage_expects_room(node->storage, usual > refused ? usual : refused);
 }
 
 bool node_has_room_to_lead(const struct node *node)
@@ -285,6 +288,8 @@ void node_watch_commits(struct node *node)
     bool moves = raft->role != RAFT_LEADER || raft->commit_index == raft->last_index ||
                  raft->commit_index != node->commits.index;
 
+    if (!moves && raft->commit_index >= raft->snapshot.index)
+        limit_ns += (storage_size(node->storage, raft->commit_index + 1) >> 20) * STALL_NS_PER_MIB;
     if (moves) {
         if (node->commits.are_stalled)
             logger_write(&node->logger, LOGGER_INFO, "commits resumed",

@@ -75,11 +75,11 @@ void node_keep_own_entry(struct node *node, enum entry_kind kind, uint8_t *bytes
             node->entry_ms != 0 ? node->entry_ms : log_clock_next_ms(&node->clock, node->now_ns),
         .count = count,
     };
-    if (node->large.is_taken && bytes == node->large.shared->bytes)
-        entry.shared = node->large.shared;
+    if (node->waiting.proposed != NULL && bytes == node->waiting.proposed->bytes)
+        entry.shared = node->waiting.proposed;
     /* a start takes entries of any other kind as proof that the first entry has committed */
     assert(kind == ENTRY_GENESIS || kind == ENTRY_NOOP || node->kv != NULL);
-    entry_seal(bytes, storage_chain(node->storage, entry.index - 1), &entry);
+    entry_seal(bytes, storage_chain(node->storage, entry.index - 1), &entry, &node->steps);
     keep_entry(node, &entry);
 }
 

@@ -66,6 +66,7 @@ static int start_storage(struct node *node, struct storage_recovered *found, str
     options.has_others = options.has_others || node->options.join_host != NULL;
     options.on_progress = on_log_progress;
     options.progress_context = node;
+    options.steps = node->steps;
     node->storage = storage_open(node->os, &options, found, error);
     if (node->storage == NULL)
         return NODE_EXIT_REFUSED;

@@ -37,7 +37,7 @@ static bool chain_fits(struct node *node, const struct raft_append *append,
     if (append->entry_count == 0 || prev < raft->snapshot.index || prev > raft->last_index ||
         raft_term_at(raft, prev) != append->prev.term)
         return true;
-    if (entry_follows(&entries[0], storage_chain(node->storage, prev)))
+    if (entry_follows(&entries[0], storage_chain(node->storage, prev), &node->steps))
         return true;
     node->counters.broken_chains++;
     logger_write(
@@ -50,7 +50,7 @@ static bool chain_fits(struct node *node, const struct raft_append *append,
 }
 
 /* Removes the entries that do not fit on our disk. A node with a full disk still follows its
- * leader, and reports that it is full. It reports that as soon as the largest possible entry would
+ * leader, and reports that it is full. It reports that as soon as an entry of the usual size would
  * not fit, with the reply to the last entries that did. So the leader does not send in vain, and
  * the entries that are already on their way still have room. */
 static const struct raft_message *strip(struct node *node, const struct raft_message *message,

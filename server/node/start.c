@@ -14,15 +14,19 @@
 #include "server/script/script.h"
 
 _Static_assert(ENTRY_HEADER_SIZE + KV_COMMAND_HEADER_SIZE + KV_COMMAND_IDENTITY_SIZE +
-                       KV_KEY_SIZE_MAX + KV_VALUE_SIZE_MAX <=
+                       KV_KEY_SIZE_MAX + KV_CALL_SIZE_MAX <=
                    ENTRY_SIZE_MAX,
                "any command fits an entry");
 
-size_t node_largest_entry(const struct config *config)
+#define USUAL_VALUE_BYTES (1u << 20)
+
+size_t node_usual_entry(const struct config *config)
 {
     const struct config_limits *limits = &config->limits;
+    size_t value =
+        limits->value_bytes < USUAL_VALUE_BYTES ? limits->value_bytes : USUAL_VALUE_BYTES;
     size_t one_command = ENTRY_HEADER_SIZE + KV_COMMAND_HEADER_SIZE + KV_COMMAND_IDENTITY_SIZE +
-                         KV_KEY_SIZE_MAX + (size_t)limits->value_bytes;
+                         KV_KEY_SIZE_MAX + value;
 
     return limits->batch_bytes > one_command ? limits->batch_bytes : one_command;
 }
@@ -56,6 +60,7 @@ static int start_peers(struct node *node, struct error *error)
         .on_address = node_on_address,
         .on_hello = node_on_hello,
         .on_refused_by_peer = node_on_refused_by_peer,
+        .steps = node->steps,
     };
     if (node_start_encryption(node, error) < 0)
         return NODE_EXIT_REFUSED;

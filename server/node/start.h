@@ -9,8 +9,9 @@
 
 struct node;
 
-/* The size of the largest entry that a leader with this configuration makes. */
-size_t node_largest_entry(const struct config *config);
+/* The size of a full batch, or of an entry with a value of up to 1 MiB. No room is kept for the few
+ * entries that are larger. */
+size_t node_usual_entry(const struct config *config);
 /* The limits for clients in the current configuration. */
 struct clients_limits node_client_limits(struct node *node);
 /* Tells the links what the configuration says of TLS. */

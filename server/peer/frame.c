@@ -564,15 +564,16 @@ static bool entry_fits(const struct entry *entry, const struct entry *before,
     if (before == NULL)
         return entry->index == prev.index + 1 && entry->term >= prev.term && entry->term > 0;
     return entry->index == before->index + 1 && entry->term >= before->term &&
-           entry->clock_ms >= before->clock_ms && entry_follows(entry, before->chain);
+           entry->clock_ms >= before->clock_ms && entry_follows(entry, before->chain, NULL);
 }
 
 /* Decodes entry number i of the message, which has `size` bytes. The entries before it are
  * decoded. */
 static enum frame_fault decode_entry(const uint8_t *bytes, uint32_t size, uint32_t i,
-                                     struct raft_message *message, struct entry *entries)
+                                     struct raft_message *message, struct entry *entries,
+                                     struct steps *steps)
 {
-    enum entry_fault fault = entry_parse(bytes, size, &entries[i]);
+    enum entry_fault fault = entry_parse(bytes, size, &entries[i], steps);
 
     if (fault == ENTRY_BAD_VERSION)
         return FRAME_ENTRY_VERSION;
@@ -591,17 +592,17 @@ static enum frame_fault decode_entries(const uint8_t *bytes, struct raft_message
 
     for (uint32_t i = 0; i < message->append.entry_count && fault == FRAME_WHOLE; i++) {
         uint32_t entry_size = load_u32(bytes + FRAME_APPEND_SIZE + 4 * i);
-        fault = decode_entry(at, entry_size, i, message, entries);
+        fault = decode_entry(at, entry_size, i, message, entries, NULL);
         at += entry_size;
     }
     return fault;
 }
 
 enum frame_fault frame_decode_piecewise(const uint8_t *bytes, struct frame *frame,
-                                        struct entry *entry)
+                                        struct entry *entry, struct steps *steps)
 {
     assert(frame->type == FRAME_APPEND && frame->entry_size > 0);
-    return decode_entry(bytes, frame->entry_size, 0, &frame->message, entry);
+    return decode_entry(bytes, frame->entry_size, 0, &frame->message, entry, steps);
 }
 
 static enum frame_fault check_blocks(const struct peer_snapshot *snapshot)

@@ -240,10 +240,10 @@
 #define FRAME_SIZE_MAX (FRAME_APPEND_SIZE + 4 * RAFT_APPEND_ENTRIES_MAX)
 #define FRAME_CLUSTER_MAX 64 /* with the final NUL */
 #define FRAME_CLUSTER_ID_SIZE 16
-/* The entries of one append, in bytes: the most that we send, except for a single larger entry; and
- * the most that we accept. */
+/* The entries of one append, in bytes: the most that we send, since a larger entry goes in pieces;
+ * and the most that we accept. */
 #define FRAME_ENTRIES_BYTES_MAX (4u << 20)
-#define FRAME_LOAD_BYTES_MAX (2 * ENTRY_SIZE_MAX)
+#define FRAME_LOAD_BYTES_MAX (130u << 20)
 /* Bytes of the second stream in one part. */
 #define FRAME_PART_BYTES_MAX 65536u
 /* The highest term or index: a sum with another number cannot overflow. */
@@ -351,7 +351,7 @@ enum frame_fault frame_decode(const uint8_t *bytes, size_t size, struct frame *f
 /* Decodes the only entry of an append that has frame->entry_size, from its own bytes, with the same
  * checks. FRAME_WHOLE, or the fault. */
 enum frame_fault frame_decode_piecewise(const uint8_t *bytes, struct frame *frame,
-                                        struct entry *entry);
+                                        struct entry *entry, struct steps *steps);
 
 /* A phrase for messages: "its checksum does not match". */
 const char *frame_fault_text(enum frame_fault fault);

@@ -135,6 +135,7 @@ struct peers_owner {
      * `why` is a sentence, borrowed. Called for each attempt. NULL: ignored. */
     void (*on_refused_by_peer)(void *context, uint32_t id, enum frame_reason reason,
                                const char *why);
+    struct steps steps; /* counts the checks of a large entry */
 };
 
 /* Starts to listen, without members. NULL on failure, with `code` set to -errno and the listener

@@ -124,7 +124,8 @@ bool pieces_complete(struct peers *peers, struct link *link, struct frame *frame
         append->entry_count = 0;
         return true;
     }
-    enum frame_fault fault = frame_decode_piecewise(link->pieces->bytes, frame, peers->entries);
+    enum frame_fault fault =
+        frame_decode_piecewise(link->pieces->bytes, frame, peers->entries, &peers->owner.steps);
     peers->entries[0].shared = link->pieces;
     return fault == FRAME_WHOLE || peers_refuse_bytes(peers, link, fault);
 }

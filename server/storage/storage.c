@@ -319,6 +319,7 @@ static struct storage *storage_for(struct os *os, const struct storage_options *
         return NULL;
     storage->cluster_hash = format_cluster_hash(options->cluster);
     storage->segment_bytes = options->segment_bytes;
+    storage->steps = options->steps;
     if (storage_set_paths(storage, options->path, error) < 0) {
         storage_close(storage);
         return NULL;
@@ -425,6 +426,7 @@ void storage_close(struct storage *storage)
 
 bool storage_background(struct storage *storage, uint64_t now_ns)
 {
+    reader_let_go(&storage->reader);
     if (storage->code == 0)
         lock_background(storage, now_ns);
     if (storage->code == 0)

@@ -70,6 +70,7 @@ struct storage_options {
      * and reads the copy back, which count as one. */
     void (*on_progress)(void *context, uint64_t bytes, uint64_t of);
     void *progress_context;
+    struct steps steps; /* counts the reading, checking and writing of large entries */
 };
 
 /* A run of entries of one term, as Raft needs it. */

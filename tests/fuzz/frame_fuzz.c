@@ -109,7 +109,7 @@ static void check_message(const struct raft_message *message, const struct entry
         assert(entries[i].term == message->append.entry_terms[i]);
         assert(entries[i].term >= term);
         term = entries[i].term;
-        assert(i == 0 || entry_follows(&entries[i], entries[i - 1].chain));
+        assert(i == 0 || entry_follows(&entries[i], entries[i - 1].chain, NULL));
     }
     assert(term <= message->term);
 }
@@ -173,7 +173,7 @@ static void mend_entries(uint8_t *bytes, size_t size)
         if (entry.size > size - (size_t)(at - bytes) || entry.term == 0 || entry.index == 0)
             break;
         store_u32(entry_size, entry.size);
-        entry_seal(at, chain, &entry);
+        entry_seal(at, chain, &entry, NULL);
         chain = entry.chain;
         at += entry.size;
         total += entry.size;

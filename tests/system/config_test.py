@@ -193,19 +193,13 @@ def a_file_is_read_as_it_comes(build):
 
 def what_may_be_meant_so_is_a_warning(build):
     """Such files were always accepted."""
-    large = {"ValueBytes": 67108864, "UncommittedBytes": 134217728, "OutputBytes": 134217728,
-             "SegmentBytes": 73400320}
-    calm = {"ElectionMinMs": 800, "ElectionMaxMs": 1200}
     open_door = "clients of other machines need no password (Servers[1] listens on "
     files = [
         (with_top(), []),
-        (with_top(Limits=large), ["raise ElectionMinMs"]),
-        (with_top(Limits=large, **calm), []),
         (with_server(Listen="::1", Host="db1"), []),
         (with_server(Host="db1"), [f"{open_door}db1)"]),
         (with_server(Listen="0.0.0.0"), [f"{open_door}0.0.0.0)"]),
         (with_server(Listen="0.0.0.0") | {"PasswordFile": "secret"}, []),
-        (with_server(Host="db1") | {"Limits": large}, ["raise ElectionMinMs", f"{open_door}db1)"]),
         (with_top(PasswordFile="shown"), ["everyone on this machine can read the PasswordFile: chmod o-r "]),
     ]
     with folder() as place:

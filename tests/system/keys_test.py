@@ -93,7 +93,7 @@ def exit_codes_tell_what_happened(build):
         for said, *words in [(f"the key has version {version}", "cas", "k", "0", "2"),
                              ("there is no such key", "cas", "none", "1", "2"),
                              ("the value is larger than the node takes (ValueBytes)", "set", "k")]:
-            done = call(cluster, *words, input=b"v" * 1100000)
+            done = call(cluster, *words, input=b"v" * 34_000_000)
             check((done.returncode, done.stderr.decode()) == (1, f"raftkv: {said}\n"), f"{words} are refused: {done}")
         node.kill()
         check(call(cluster, "get", "k").returncode == 2, "2: no node answers")
@@ -447,7 +447,8 @@ def fill_stream(port):
 
 def streams_are_carried_whole(build):
     """Also if an answer is lost, and what was asked is asked again: then it has been done."""
-    with Cluster(build, 1, None, {"ValueBytes": 65536, "OutputBytes": 1 << 20}) as old, Cluster(build, 1) as new:
+    with Cluster(build, 1, None, {"ValueBytes": 65536, "OutputBytes": 1 << 20, "ClientMemoryBytes": 2 << 20}) as old, \
+            Cluster(build, 1) as new:
         ports = [cluster.start().client_port for cluster in (old, new)]
         for cluster in (old, new):
             eventually("streams can be stored", lambda: call(cluster, "xadd", "jobs", "0-1", "a", "b").returncode == 0)
@@ -497,7 +498,7 @@ def export_beside(cluster, change):
 
 
 def what_changes_is_exported_as_of_one_moment(build):
-    with Cluster(build, 1, None, {"ValueBytes": 65536, "OutputBytes": 4 << 20}) as cluster, \
+    with Cluster(build, 1, None, {"ValueBytes": 65536, "OutputBytes": 4 << 20, "ClientMemoryBytes": 8 << 20}) as cluster, \
             Resp(cluster.start().client_port) as client:
         eventually("lists can be stored", lambda: call(cluster, "rpush", "queue", "0").returncode == 0)
         client.ask("RPUSH", "queue", *range(1, 3000))

@@ -9,14 +9,11 @@ from resp import Resp, encode
 
 MEGABYTE = 1_000_000
 
-# As large as any value may be, with what `--check-config` asks for beside it.
-ANY_VALUE = {"ValueBytes": 64 << 20, "OutputBytes": 128 << 20, "UncommittedBytes": 128 << 20,
-             "SegmentBytes": 68 << 20}
+ANY_VALUE = {"ValueBytes": 64 << 20}
 # As low as they go.
 LOWEST = {"ValueBytes": 1, "OutputBytes": 1 << 20, "UncommittedBytes": 1 << 20,
-          "BatchBytes": 64 << 10, "SegmentBytes": 1088 << 10 + 4096, "LogCacheBytes": 64 << 10,
+          "BatchBytes": 64 << 10, "SegmentBytes": 1088 << 10, "LogCacheBytes": 64 << 10,
           "PeerWindowBytes": 64 << 10}
-LOWEST["SegmentBytes"] = (64 << 10) + (1 << 20) + 4096
 
 
 def value_of(size):

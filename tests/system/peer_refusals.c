@@ -228,7 +228,7 @@ static struct entry make_entry(uint8_t *bytes, uint16_t kind, uint64_t index, ui
                                                          .host = "localhost" };
         entry.size += (uint32_t)entry_genesis_encode(bytes + ENTRY_HEADER_SIZE, &genesis);
     }
-    entry_seal(bytes, chain, &entry);
+    entry_seal(bytes, chain, &entry, NULL);
     return entry;
 }
 

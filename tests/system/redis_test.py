@@ -497,6 +497,9 @@ def renew_keys(ours, theirs, draw, what):
     eventually("a key dies of age", lambda: [client.value("EXISTS", old) for client in (ours, theirs)] == [0, 0])
 
 
+LIKE_REDIS = {"ValueBytes": 1 << 20}  # its proto-max-bulk-len
+
+
 class Redis:
     """A server of our own, that keeps nothing."""
 
@@ -529,7 +532,7 @@ def interrupted(draw, ours, theirs, what):
 
 def differential(build, version, nodes=1):
     draw = Draw(os.environ.get("RAFTKV_TEST_KEY", "1") + version)
-    with Cluster(build, nodes, {**CALM, "HeartbeatMs": 250}) as cluster, Redis(free_ports(1)[0]) as redis:
+    with Cluster(build, nodes, {**CALM, "HeartbeatMs": 250}, limits=LIKE_REDIS) as cluster, Redis(free_ports(1)[0]) as redis:
         leader = cluster.start()
         port = (cluster.followers()[0] if nodes > 1 else leader).client_port
         ours, theirs = ([Resp(p) for _ in range(3)] for p in (port, redis.port))
@@ -562,7 +565,7 @@ def events(client, subscriber, command):
 def events_of_keys_are_those_of_redis(build):
     """But for those of commands that find nothing to do, and in any order."""
     draw = Draw(os.environ.get("RAFTKV_TEST_KEY", "1") + "events")
-    with Cluster(build, 1, CALM) as cluster, Redis(free_ports(1)[0]) as redis:
+    with Cluster(build, 1, CALM, limits=LIKE_REDIS) as cluster, Redis(free_ports(1)[0]) as redis:
         ports = cluster.start().client_port, redis.port
         (ours, theirs), subscribers = ([Resp(port) for port in ports] for _ in range(2))
         for client, subscriber in zip((ours, theirs), subscribers):
@@ -609,7 +612,7 @@ def answer_to(port, stream):
 
 
 def streams_are_read_as_redis_does(build):
-    with Cluster(build, 1) as cluster, Redis(free_ports(1)[0]) as redis:
+    with Cluster(build, 1, limits=LIKE_REDIS) as cluster, Redis(free_ports(1)[0]) as redis:
         port = cluster.start().client_port
         for stream in STREAMS:
             ours, theirs = answer_to(port, stream), answer_to(redis.port, stream)
@@ -687,7 +690,7 @@ nonsense aaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaa b
 
 def edges_are_as_redis_has_them(build):
     commands = [command.strip(" ").split(" ") for line in EDGES.strip().split("\n") for command in line.split("|")]
-    with Cluster(build, 1) as cluster, Redis(free_ports(1)[0]) as redis:
+    with Cluster(build, 1, limits=LIKE_REDIS) as cluster, Redis(free_ports(1)[0]) as redis:
         port = cluster.start().client_port
         for version in "23":
             with Resp(port) as ours, Resp(redis.port) as theirs:
@@ -710,7 +713,7 @@ XGROUP CREATE a g 0 | XINFO STREAM a | OBJECT ENCODING a | MEMORY USAGE a
 
 
 def keys_and_arity_are_those_of_redis(build):
-    with Cluster(build, 1) as cluster, Redis(free_ports(1)[0]) as redis:
+    with Cluster(build, 1, limits=LIKE_REDIS) as cluster, Redis(free_ports(1)[0]) as redis:
         with Resp(cluster.start().client_port) as ours, Resp(redis.port) as theirs:
             rows = {row[0]: row for row in theirs.value("COMMAND")}
             commands = [command.split() for command in WITH_KEYS.strip().replace("\n", "|").split("|")]
@@ -728,7 +731,7 @@ def keys_and_arity_are_those_of_redis(build):
 
 def administrators_find_what_they_look_for(build):
     """What differs by its nature, and so is not compared with Redis byte by byte."""
-    with Cluster(build, 1) as cluster, Redis(free_ports(1)[0]) as redis:
+    with Cluster(build, 1, limits=LIKE_REDIS) as cluster, Redis(free_ports(1)[0]) as redis:
         port = cluster.start().client_port
         with Resp(port) as ours, Resp(redis.port) as theirs, Connection(port) as silent:
             fields = [{line.partition(b":")[0] for line in client.value("INFO").split(b"\r\n") if b":" in line}
@@ -765,7 +768,7 @@ def a_transaction_takes_what_is_not_about_keys(build):
 
 def watch_has_the_limits_of_other_commands(build):
     with Cluster(build, 1) as cluster, Resp(cluster.start().client_port) as client:
-        for keys, limit in ((["k" * 1025], b"KeyBytes"), (["k" * 70000], b"KeyBytes"), (["k"] * 65537, b"65536 keys")):
+        for keys, limit in ((["k" * 1025], b"KeyBytes"), (["k" * 70000], b"KeyBytes")):
             check(limit in client.ask("WATCH", *keys), f"{limit} is named")
             check(client.ask_all([["MULTI"], ["EXEC"]])[1] == b"*-1\r\n", "and the next EXEC runs nothing")
         check(client.ask_all([["MULTI"], ["EXEC"]])[1] == b"*0\r\n", "the one after it does")
@@ -780,7 +783,7 @@ SHEBANGS = ["#!lua", "#!lua\nreturn 1", "#!lua flags=\nreturn 1", "#!lua flags=n
 def scripts_do_what_they_do_in_redis(build):
     """Those of locks and rate limiters come first, as their libraries have them."""
     scripts = pathlib.Path(__file__).with_name("redis_scripts.txt").read_text(encoding="utf-8").splitlines()
-    with Cluster(build, 1) as cluster, Redis(free_ports(1)[0]) as redis:
+    with Cluster(build, 1, limits=LIKE_REDIS) as cluster, Redis(free_ports(1)[0]) as redis:
         port = cluster.start().client_port
         for version in "23":
             with Resp(port) as ours, Resp(redis.port) as theirs:

@@ -193,7 +193,8 @@ def what_a_script_may_not_call_is_logged(build):
 
 def what_reaches_a_limit_is_logged(build):
     """By the node that finds it, and also if the command was refused for a mistake before."""
-    limits = {"ScriptMs": 100, "ValueBytes": 65536, "OutputBytes": 1 << 20, "StoreBytes": 16 << 20}
+    limits = {"ScriptMs": 100, "ValueBytes": 65536, "OutputBytes": 1 << 20, "ClientMemoryBytes": 8 << 20,
+              "StoreBytes": 16 << 20}
     with Cluster(build, 3, config=CALM, limits=limits) as cluster:
         leader = cluster.start()
         follower = cluster.followers()[0]
@@ -203,15 +204,15 @@ def what_reaches_a_limit_is_logged(build):
             direct.ask("SETEX", "k")
             client.ask("SET", "k", value)
             client.ask("APPEND", "k", "x")
-            client.ask("MGET", *["k"] * 20)
+            client.ask("MGET", *["k"] * 80)
             while client.ask("RPUSH", "l", *[value] * 32)[:1] == b":" or client.ask("RPUSH", "l", value)[:1] == b":":
                 pass
             direct.ask("SETEX", "more", 9, value)
             client.ask("EVAL", "redis.pcall('hset', 'h', 'f', ARGV[1])", 0, value)
             client.send(b"*3\r\n$3\r\nSET\r\n$1\r\nk\r\n$65537\r\n")
-            check(b"invalid bulk length: a value has at most 65536 bytes here (ValueBytes)" in client.raw(), "the limit is named")
+            check(b"ERR a value has at most 65536 bytes here (ValueBytes)" in client.raw(), "the limit is named")
         for node, why in ((leader, f"{forwarded}: eval: the script has taken"), (follower, f"{own}: a command on strings: .*ValueBytes"),
-                          (follower, f"{own}: mget: .*OutputBytes"), (leader, f"{forwarded}: [lr]push: .*StoreBytes"),
+                          (follower, f"{own}: mget: .*ClientMemoryBytes"), (leader, f"{forwarded}: [lr]push: .*StoreBytes"),
                           (leader, f"{own}: setex: .*StoreBytes"), (leader, f"{forwarded}: hset: OOM"),
                           (follower, f"{own}: set: .*ValueBytes")):
             eventually(f"'{why}' is logged once", lambda: len(node.grep(f'msg="command refused" why="{why}')) == 1)

@@ -1208,6 +1208,7 @@ START_TEST(a_slow_reader_past_the_limit_is_closed_and_the_others_are_served)
     struct clients_limits limits = usual;
     limits.value_bytes = 65536;
     limits.output_bytes = MIB;
+    limits.memory_bytes = 3 * MIB / 2;
     world_init(&world, &limits);
     world.manner = NEXT_TURN;
     peer_open(&world, &peer);
@@ -1222,20 +1223,22 @@ START_TEST(a_slow_reader_past_the_limit_is_closed_and_the_others_are_served)
     settle(&world, &peer);
     ck_assert_uint_gt(world.pending_most, 100);
 
-    world.value_size = 60000; /* more than it can take */
+    peer_say(&other, "get ot", 6); /* not closed for the sake of the first one */
+    settle(&world, &other);
+    world.value_size = 60000; /* more than all may have */
     complete(&world, 100);
-    ck_assert_uint_eq(stats_of(&world).closed_slow_reader, 1);
+    ck_assert_uint_eq(stats_of(&world).closed_memory, 1);
     ck_assert_uint_le(stats_of(&world).memory_bytes, MIB + 65536);
     world.value_size = 0;
-    peer_say(&other, "get other\r\n", 11);
+    peer_say(&other, "her\r\n", 5);
     settle(&world, &other);
     complete(&world, SIZE_MAX);
     settle(&world, &other);
     expect_in(&other, "VALUE 5\r\nother\r\n");
     ck_assert_uint_eq(stats_of(&world).clients, 1);
     ck_assert_uint_eq(stats_of(&world).memory_bytes, 0);
-    ck_assert_str_eq(world.last_note, "client connection closed: slow reader: too many bytes of "
-                                      "replies unread (OutputBytes)");
+    ck_assert_str_eq(world.last_note,
+                     "client connection closed: memory for clients is used up (ClientMemoryBytes)");
     free(requests);
 }
 END_TEST
@@ -1245,6 +1248,7 @@ START_TEST(a_connection_may_be_closed_with_work_at_hand)
     struct clients_limits limits = usual;
     limits.value_bytes = 65536;
     limits.output_bytes = MIB;
+    limits.memory_bytes = 3 * MIB / 2;
     world_init(&world, &limits);
     world.manner = WHEN_TOLD;
     peer_open(&world, &peer);
@@ -1274,7 +1278,7 @@ START_TEST(a_connection_may_be_closed_with_work_at_hand)
     peer_say(&peer, "status\r\nget b\r\n", 15);
     await_end(&world, &peer);
     memset(big_value, 0, 2 * MIB);
-    ck_assert_uint_eq(stats_of(&world).closed_slow_reader, 2);
+    ck_assert_uint_eq(stats_of(&world).closed_memory, 2);
     ck_assert_uint_eq(stats_of(&world).memory_bytes, 0);
 }
 END_TEST
@@ -1300,13 +1304,6 @@ START_TEST(a_value_beyond_our_own_limits_is_answered_or_refused_by_name)
     world.value_size = 4 * MIB;
     expect_talk(&world, &peer, "get a\r\n",
                 "ERR_TOO_LARGE ClientMemoryBytes: the value is larger than this node may send\r\n");
-
-    memset(big_value, 'x', 2 * MIB); /* other replies have the usual limit again */
-    world.status = (const char *)big_value;
-    peer_say(&peer, "status\r\n", 8);
-    await_end(&world, &peer);
-    memset(big_value, 0, 2 * MIB);
-    ck_assert_uint_eq(stats_of(&world).closed_slow_reader, 1);
 }
 END_TEST
 

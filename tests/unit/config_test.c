@@ -78,7 +78,7 @@ START_TEST(a_short_file_gets_the_defaults)
     ck_assert_int_eq(config.flush, CONFIG_FLUSH_AIO);
     ck_assert_int_eq(config.reads, CONFIG_READS_MAJORITY);
     ck_assert_int_eq(config.log_level, LOGGER_INFO);
-    ck_assert_uint_eq(config.limits.value_bytes, 1048576);
+    ck_assert_uint_eq(config.limits.value_bytes, 33554432);
     ck_assert_uint_eq(config.limits.clients, 10000);
     ck_assert_uint_eq(config.limits.pipeline, 1024);
     ck_assert_uint_eq(config.limits.output_bytes, 67108864);
@@ -448,17 +448,12 @@ static const struct {
         "heartbeat would start an election)"),
     BAD("elections upside down", WITH("'ElectionMinMs':301"),
         "ElectionMaxMs: is 300, and must be at least 301 (ElectionMinMs)"),
-    BAD("replies larger than the output", WITH("'Limits':{'OutputBytes':2097151}"),
-        "Limits.OutputBytes: is 2097151, and must be at least 2097152 (twice Limits.ValueBytes)"),
     BAD("one connection larger than all", WITH("'Limits':{'ClientMemoryBytes':67108863}"),
         "Limits.ClientMemoryBytes: is 67108863, and must be at least 67108864 "
         "(Limits.OutputBytes)"),
-    BAD("values larger than what may be under way", WITH("'Limits':{'UncommittedBytes':2097151}"),
-        "Limits.UncommittedBytes: is 2097151, and must be at least 2097152 "
-        "(twice Limits.ValueBytes)"),
-    BAD("entries larger than a file of the log", WITH("'Limits':{'SegmentBytes':3145727}"),
-        "Limits.SegmentBytes: is 3145727, and must be at least 3145728 (Limits.BatchBytes + "
-        "Limits.ValueBytes + 1 MiB, so that it holds the largest entry)"),
+    BAD("batches larger than a file of the log", WITH("'Limits':{'SegmentBytes':2097151}"),
+        "Limits.SegmentBytes: is 2097151, and must be at least 2097152 (Limits.BatchBytes + 1 MiB, "
+        "so that it holds a batch)"),
     BAD("a log file of broken pages", WITH("'Limits':{'SegmentBytes':3145729}"),
         "Limits.SegmentBytes: is 3145729, and must be a multiple of 4096"),
 };
@@ -876,12 +871,31 @@ START_TEST(what_changes_must_go_with_what_does_not)
     struct config_changes changes;
     struct error error;
     newer = parse_good(
-        WITH("'LogLevel':'debug','Limits':{'ValueBytes':20000000,'SegmentBytes':33554432}"));
+        WITH("'LogLevel':'debug','Limits':{'BatchBytes':16777216,'SegmentBytes':33554432}"));
     ck_assert_int_eq(config_update(&config, &newer, &changes, &error), -EINVAL);
     ck_assert_ptr_nonnull(
         strstr(error.text, "takes effect at the next start: Limits.SegmentBytes"));
     ck_assert_int_eq(config.log_level, before.log_level);
-    ck_assert_uint_eq(config.limits.value_bytes, before.limits.value_bytes);
+    ck_assert_uint_eq(config.limits.batch_bytes, before.limits.batch_bytes);
+}
+END_TEST
+
+/* Each is as low as release 0.2.0 allows beside its default of 1 MiB. */
+static const struct {
+    const char *text;
+    uint32_t value_bytes;
+} small_nodes[] = {
+    { WITH("'Limits':{'OutputBytes':2097152,'UncommittedBytes':2097152}"), 32 << 20 },
+    { WITH("'Limits':{'SegmentBytes':3145728}"), 32 << 20 },
+    { WITH("'Limits':{'OutputBytes':2097152,'ClientMemoryBytes':2097152}"), 1 << 20 },
+    { WITH("'Limits':{'ClientMemoryBytes':67108864}"), 16 << 20 },
+    { WITH("'Limits':{'ClientMemoryBytes':67108864,'ValueBytes':33554432}"), 32 << 20 },
+};
+
+START_TEST(the_default_of_value_bytes_suits_a_small_node)
+{
+    ck_assert_uint_eq(parse_good(small_nodes[_i].text).limits.value_bytes,
+                      small_nodes[_i].value_bytes);
 }
 END_TEST
 
@@ -960,6 +974,8 @@ int main(void)
     tcase_add_loop_test(reads, a_good_file_is_read, 0, COUNT(good));
     tcase_add_loop_test(reads, path_is_relative_to_the_folder_of_the_file, 0, COUNT(paths));
     tcase_add_test(reads, a_server_is_found_by_its_id);
+    tcase_add_loop_test(reads, the_default_of_value_bytes_suits_a_small_node, 0,
+                        sizeof small_nodes / sizeof small_nodes[0]);
     tcase_add_loop_test(reads, keys_change_at_once_or_at_the_next_start, 0, COUNT(updates));
     tcase_add_test(reads, what_changes_must_go_with_what_does_not);
     tcase_add_loop_test(reads, a_host_is_judged_without_a_look_up, 0, COUNT(hosts));

@@ -27,7 +27,7 @@ static struct entry make(uint8_t *bytes, uint16_t kind, uint32_t size, uint64_t 
         .clock_ms = 1700000000123,
         .count = 5,
     };
-    entry_seal(bytes, chain, &entry);
+    entry_seal(bytes, chain, &entry, NULL);
     return entry;
 }
 
@@ -92,7 +92,7 @@ START_TEST(what_is_sealed_parses_to_the_same)
         struct entry sealed = make(bytes, ENTRY_COMMANDS, size, size);
         struct entry parsed;
         memset(&parsed, 0xaa, sizeof parsed);
-        ck_assert_int_eq(entry_parse(bytes, size + 9, &parsed), ENTRY_GOOD);
+        ck_assert_int_eq(entry_parse(bytes, size + 9, &parsed, NULL), ENTRY_GOOD);
         ck_assert_uint_eq(parsed.size, sealed.size);
         ck_assert_uint_eq(parsed.version, ENTRY_VERSION);
         ck_assert_uint_eq(parsed.kind, sealed.kind);
@@ -104,8 +104,8 @@ START_TEST(what_is_sealed_parses_to_the_same)
         ck_assert_uint_eq(parsed.count, sealed.count);
         ck_assert_ptr_eq(parsed.bytes, bytes);
         ck_assert_ptr_eq(parsed.payload, bytes + ENTRY_HEADER_SIZE);
-        ck_assert(entry_follows(&parsed, size));
-        ck_assert(!entry_follows(&parsed, size + 1));
+        ck_assert(entry_follows(&parsed, size, NULL));
+        ck_assert(!entry_follows(&parsed, size + 1, NULL));
     }
 }
 END_TEST
@@ -125,7 +125,7 @@ START_TEST(every_bit_of_an_entry_changes_its_chain)
             continue; /* the checksum, and the chain itself */
         bytes[at] ^= (uint8_t)(1 << bit % 8);
         entry.chain = load_u64(bytes + 40);
-        ck_assert_msg(!entry_follows(&entry, 1), "bit %u of %u bytes", bit, size);
+        ck_assert_msg(!entry_follows(&entry, 1, NULL), "bit %u of %u bytes", bit, size);
         bytes[at] ^= (uint8_t)(1 << bit % 8);
     }
     /* And half of the chain's bits with it, on average: seen from the payload and the chain before. */
@@ -133,7 +133,7 @@ START_TEST(every_bit_of_an_entry_changes_its_chain)
         struct entry other = entry;
         uint8_t copy[SIZE_MAX_HERE];
         memcpy(copy, bytes, size);
-        entry_seal(copy, 1 ^ UINT64_C(1) << bit, &other);
+        entry_seal(copy, 1 ^ UINT64_C(1) << bit, &other, NULL);
         flipped_bits += (uint64_t)__builtin_popcountll(other.chain ^ entry.chain);
         flips++;
     }
@@ -149,7 +149,7 @@ START_TEST(zeros_at_the_end_and_swapped_words_are_not_the_same_entry)
     for (uint32_t size = 64; size < 512; size++) {
         memset(bytes, 0, sizeof bytes);
         struct entry entry = { .size = size, .kind = ENTRY_COMMANDS, .term = 1, .index = 1 };
-        entry_seal(bytes, 0, &entry);
+        entry_seal(bytes, 0, &entry, NULL);
         chains[size] = entry.chain;
         for (uint32_t other = 64; other < size; other++)
             ck_assert_uint_ne(chains[other], entry.chain);
@@ -161,7 +161,7 @@ START_TEST(zeros_at_the_end_and_swapped_words_are_not_the_same_entry)
             memcpy(word, bytes + first, 8);
             memcpy(bytes + first, bytes + second, 8);
             memcpy(bytes + second, word, 8);
-            ck_assert(!entry_follows(&entry, 4));
+            ck_assert(!entry_follows(&entry, 4, NULL));
         }
     }
 }
@@ -177,7 +177,7 @@ START_TEST(a_cut_entry_is_cut_at_every_length)
         uint8_t *exact = malloc(size + 1); /* so that a sanitizer sees a step too far */
         memcpy(exact, bytes, size);
         struct entry entry = { .index = 77 };
-        ck_assert_int_eq(entry_parse(exact, size, &entry), ENTRY_CUT);
+        ck_assert_int_eq(entry_parse(exact, size, &entry, NULL), ENTRY_CUT);
         ck_assert_uint_eq(entry.index, 77);
         ck_assert_uint_eq(entry_claimed_size(exact, size), size < 8 ? 0 : 300);
         free(exact);
@@ -192,8 +192,8 @@ START_TEST(every_flipped_bit_is_found)
     for (uint32_t bit = 0; bit < 200 * 8; bit++) {
         struct entry entry = { .index = 77 };
         bytes[bit / 8] ^= (uint8_t)(1 << bit % 8);
-        ck_assert_int_ne(entry_parse(bytes, 200, &entry), ENTRY_GOOD);
-        ck_assert_int_ne(entry_parse(bytes, 200, &entry), ENTRY_BAD_VERSION);
+        ck_assert_int_ne(entry_parse(bytes, 200, &entry, NULL), ENTRY_GOOD);
+        ck_assert_int_ne(entry_parse(bytes, 200, &entry, NULL), ENTRY_BAD_VERSION);
         ck_assert_uint_eq(entry.index, 77);
         bytes[bit / 8] ^= (uint8_t)(1 << bit % 8);
     }
@@ -229,7 +229,7 @@ START_TEST(fields_out_of_range_are_named)
         bytes[fields[_i].at + i] = (uint8_t)(fields[_i].number >> 8 * i);
     store_u32(bytes, crc32c(0, bytes + 4, 196));
     struct entry entry = { .index = 77 };
-    enum entry_fault fault = entry_parse(bytes, 200, &entry);
+    enum entry_fault fault = entry_parse(bytes, 200, &entry, NULL);
     ck_assert_msg(fault == fields[_i].expected, "%s: %d", fields[_i].name, (int)fault);
     if (fault == ENTRY_BAD_VERSION)
         ck_assert_uint_eq(entry.version, fields[_i].number);
@@ -245,11 +245,11 @@ START_TEST(a_size_below_the_header_is_out_of_range)
         (void)make(bytes, ENTRY_COMMANDS, 200, 0);
         store_u32(bytes + 4, claimed);
         struct entry entry;
-        ck_assert_int_eq(entry_parse(bytes, 200, &entry), ENTRY_BAD_FIELD);
+        ck_assert_int_eq(entry_parse(bytes, 200, &entry, NULL), ENTRY_BAD_FIELD);
     }
     store_u32(bytes + 4, UINT32_MAX);
     struct entry entry;
-    ck_assert_int_eq(entry_parse(bytes, 200, &entry), ENTRY_CUT);
+    ck_assert_int_eq(entry_parse(bytes, 200, &entry, NULL), ENTRY_CUT);
 }
 END_TEST
 
@@ -387,7 +387,7 @@ START_TEST(genesis_and_members_entries_say_the_members)
         size_t size = round == 0 ? entry_genesis_encode(payload, &genesis)
                                  : members_encode(payload, &genesis.members);
         entry.size = (uint32_t)(ENTRY_HEADER_SIZE + size);
-        entry_seal(bytes, 0, &entry);
+        entry_seal(bytes, 0, &entry, NULL);
         ck_assert(entry_members(&entry, &found));
         ck_assert(members_same(&found, &genesis.members));
         memset(&found, 0x5a, sizeof found);
@@ -433,17 +433,45 @@ START_TEST(sealing_what_can_never_be_read_stops)
     };
     uint8_t bytes[SIZE_MAX_HERE];
     struct entry entry = wrong[_i];
-    entry_seal(bytes, 0, &entry);
+    entry_seal(bytes, 0, &entry, NULL);
 }
 END_TEST
 
 #define COUNT(rows) ((int)(sizeof(rows) / sizeof((rows)[0])))
+
+static void count_breath(void *context)
+{
+    ++*(int *)context;
+}
+
+START_TEST(a_large_entry_is_summed_between_breaths)
+{
+    enum { MIBS = 3, SIZE = (MIBS << 20) + ENTRY_HEADER_SIZE + 7 };
+    struct entry entry = { .kind = ENTRY_COMMANDS, .term = 1, .index = 1, .size = SIZE };
+    uint8_t *bytes = malloc(SIZE);
+    int breaths = 0;
+    struct steps steps = { count_breath, &breaths, 1024, 1024 };
+
+    ck_assert_ptr_nonnull(bytes);
+    for (size_t i = 0; i < SIZE; i++)
+        bytes[i] = (uint8_t)(i % 251);
+    entry_seal(bytes, 5, &entry, &steps);
+    ck_assert_int_eq(breaths, 2 * MIBS);
+    ck_assert_uint_eq(entry.chain, UINT64_C(0x37c736a5a36b3ad2)); /* as release 0.2.0 has it */
+    ck_assert_uint_eq(load_u32(bytes), crc32c(0, bytes + 4, SIZE - 4));
+    ck_assert_int_eq(entry_parse(bytes, SIZE, &entry, &steps), ENTRY_GOOD);
+    ck_assert(entry_follows(&entry, 5, &steps));
+    ck_assert_int_eq(breaths, 4 * MIBS);
+    free(bytes);
+}
+END_TEST
 
 int main(void)
 {
     Suite *suite = suite_create("entry");
     TCase *tcase = tcase_create("entry");
     tcase_add_loop_test(tcase, the_format_never_changes, 0, COUNT(vectors));
+    tcase_add_test(tcase, a_large_entry_is_summed_between_breaths);
     tcase_add_test(tcase, the_header_is_what_the_table_says);
     tcase_add_test(tcase, what_is_sealed_parses_to_the_same);
     tcase_add_loop_test(tcase, every_bit_of_an_entry_changes_its_chain, 0, 9);

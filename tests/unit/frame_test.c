@@ -46,7 +46,7 @@ static size_t make_entries(uint8_t *bytes, struct entry *entries, uint32_t count
             .count = 1,
             .size = size,
         };
-        entry_seal(at, chain, &entries[i]);
+        entry_seal(at, chain, &entries[i], NULL);
         chain = entries[i].chain;
         total += size;
     }
@@ -334,7 +334,7 @@ static void make_piecewise(struct sample *sample)
     struct raft_message message = { .type = RAFT_APPEND, .from = 3, .to = 1, .term = 9 };
 
     memset(piecewise_bytes, 0x5a, sizeof piecewise_bytes);
-    entry_seal(piecewise_bytes, piecewise_chain, &entry);
+    entry_seal(piecewise_bytes, piecewise_chain, &entry, NULL);
     message.append.prev = (struct raft_pos){ 8, 700 };
     message.append.entry_count = 1;
     message.append.entry_terms[0] = 8;
@@ -1269,7 +1269,7 @@ static void make_three(enum wrong wrong)
             three[i].kind = 999;
         if (wrong == SIZE_LIES && i == 1)
             three[i].size -= 8;
-        entry_seal(at, wrong == CHAIN_BREAKS && i == 2 ? chain + 1 : chain, &three[i]);
+        entry_seal(at, wrong == CHAIN_BREAKS && i == 2 ? chain + 1 : chain, &three[i], NULL);
         chain = three[i].chain;
         message.append.entry_terms[i] = three[i].term;
         three[i].index = 701 + i; /* what the encoder is made to believe */
@@ -1325,24 +1325,24 @@ START_TEST(entries_stand_in_their_place_or_the_append_is_refused)
 }
 END_TEST
 
-/* Whatever the limits are of the node that it comes to. */
-START_TEST(an_entry_of_the_largest_size_passes_and_a_larger_one_does_not)
+/* Whatever the limits are of the node that it comes to. The largest entries come in pieces. */
+START_TEST(a_large_entry_passes_and_too_large_a_load_does_not)
 {
     struct raft_message message = { .type = RAFT_APPEND, .from = 3, .to = 1, .term = 9 };
-    struct entry one = { .kind = ENTRY_COMMANDS, .term = 9, .index = 1, .size = ENTRY_SIZE_MAX };
-    uint8_t *bytes = calloc(1, FRAME_SIZE_MAX + ENTRY_SIZE_MAX);
+    struct entry one = { .kind = ENTRY_COMMANDS, .term = 9, .index = 1, .size = 65 << 20 };
+    uint8_t *bytes = calloc(1, FRAME_SIZE_MAX + one.size);
 
     ck_assert_ptr_nonnull(bytes);
     message.append.entry_count = 1;
     message.append.entry_terms[0] = 9;
     size_t size = frame_encode_message(bytes, &message, &one);
-    entry_seal(bytes + size, 0, &one);
+    entry_seal(bytes + size, 0, &one, NULL);
     ck_assert_int_eq(frame_decode(bytes, size + one.size - 1, &frame, entries), FRAME_CUT);
     ck_assert_uint_eq(frame.size, size + one.size);
     ck_assert_int_eq(frame_decode(bytes, size + one.size, &frame, entries), FRAME_WHOLE);
-    one.size++;
+    one.size = FRAME_LOAD_BYTES_MAX + 1;
     size = frame_encode_message(bytes, &message, &one);
-    ck_assert_int_eq(frame_decode(bytes, size, &frame, entries), FRAME_BAD_FIELD);
+    ck_assert_int_eq(frame_decode(bytes, size, &frame, entries), FRAME_TOO_LARGE);
     free(bytes);
 }
 END_TEST
@@ -1353,23 +1353,27 @@ START_TEST(an_entry_that_came_in_pieces_is_checked_like_any_other)
     make_piecewise(&sample);
     ck_assert_int_eq(decode(sample.bytes, sample.size), FRAME_WHOLE);
     ck_assert_uint_eq(frame.entry_size, sizeof piecewise_bytes);
-    ck_assert_int_eq(frame_decode_piecewise(piecewise_bytes, &frame, entries), FRAME_WHOLE);
+    ck_assert_int_eq(frame_decode_piecewise(piecewise_bytes, &frame, entries, NULL), FRAME_WHOLE);
     ck_assert_uint_eq(entries[0].index, 701);
     ck_assert_ptr_eq(entries[0].bytes, piecewise_bytes);
     ck_assert_uint_eq(frame.message.append.entry_terms[0], 8);
-    ck_assert(entry_follows(&entries[0], piecewise_chain));
+    ck_assert(entry_follows(&entries[0], piecewise_chain, NULL));
 
     frame.message.append.prev.index = 701;
-    ck_assert_int_eq(frame_decode_piecewise(piecewise_bytes, &frame, entries), FRAME_BAD_ENTRY);
+    ck_assert_int_eq(frame_decode_piecewise(piecewise_bytes, &frame, entries, NULL),
+                     FRAME_BAD_ENTRY);
     frame.message.append.prev.index = 700;
     frame.message.term = 7;
-    ck_assert_int_eq(frame_decode_piecewise(piecewise_bytes, &frame, entries), FRAME_BAD_ENTRY);
+    ck_assert_int_eq(frame_decode_piecewise(piecewise_bytes, &frame, entries, NULL),
+                     FRAME_BAD_ENTRY);
     frame.message.term = 9;
     frame.entry_size--;
-    ck_assert_int_eq(frame_decode_piecewise(piecewise_bytes, &frame, entries), FRAME_BAD_ENTRY);
+    ck_assert_int_eq(frame_decode_piecewise(piecewise_bytes, &frame, entries, NULL),
+                     FRAME_BAD_ENTRY);
     frame.entry_size++;
     piecewise_bytes[500] ^= 1;
-    ck_assert_int_eq(frame_decode_piecewise(piecewise_bytes, &frame, entries), FRAME_BAD_ENTRY);
+    ck_assert_int_eq(frame_decode_piecewise(piecewise_bytes, &frame, entries, NULL),
+                     FRAME_BAD_ENTRY);
 }
 END_TEST
 
@@ -1433,7 +1437,7 @@ int main(void)
     tcase_add_test(tcase, other_bytes_are_told_from_frames_at_once);
     tcase_add_loop_test(tcase, entries_stand_in_their_place_or_the_append_is_refused, 0,
                         ENTRY_ROW_COUNT);
-    tcase_add_test(tcase, an_entry_of_the_largest_size_passes_and_a_larger_one_does_not);
+    tcase_add_test(tcase, a_large_entry_passes_and_too_large_a_load_does_not);
     tcase_add_test(tcase, an_entry_that_came_in_pieces_is_checked_like_any_other);
     tcase_add_test(tcase, a_cut_append_says_what_it_is);
     tcase_add_test(tcase, every_fault_has_a_sentence);

@@ -654,7 +654,7 @@ static size_t make_whole_append(uint8_t *bytes)
     struct entry entry = { .term = 7, .index = 1, .size = sizeof noop, .kind = ENTRY_NOOP };
     struct raft_message message = { .type = RAFT_APPEND, .from = 1, .to = 2, .term = 7 };
 
-    entry_seal(noop, 0, &entry);
+    entry_seal(noop, 0, &entry, NULL);
     message.append.entry_count = 1;
     message.append.entry_terms[0] = 7;
     size_t size = frame_encode_message(bytes, &message, &entry);

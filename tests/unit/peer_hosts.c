@@ -438,7 +438,7 @@ bool send_append(struct host *from, uint32_t to, struct stream *stream, uint32_t
         entries[i] = (struct entry){
             .kind = ENTRY_COMMANDS, .term = 3, .index = ++stream->index, .count = 1, .size = size
         };
-        entry_seal(at, stream->chain, &entries[i]);
+        entry_seal(at, stream->chain, &entries[i], NULL);
         stream->chain = entries[i].chain;
         stream->count++;
         stream->bytes += size;

@@ -23,7 +23,7 @@ static struct entry make_entry(uint64_t index, uint32_t size)
     ck_assert_ptr_nonnull(bytes);
     for (uint32_t i = 0; i < size; i++)
         bytes[i] = (uint8_t)(i * 7 + i / 251 + index);
-    entry_seal(bytes, index * 11, &entry);
+    entry_seal(bytes, index * 11, &entry, NULL);
     return entry;
 }
 

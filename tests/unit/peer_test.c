@@ -1244,7 +1244,7 @@ static size_t make_sin(enum sin sin, uint8_t *bytes)
         message.append.entry_count = 1;
         message.append.entry_terms[0] = 7;
         size = frame_encode_message(bytes, &message, &entry);
-        entry_seal(bytes + size, 0, &entry);
+        entry_seal(bytes + size, 0, &entry, NULL);
         store_u16(bytes + size + 8, ENTRY_VERSION + 1);
         store_u32(bytes + size, crc32c(0, bytes + size + 4, ENTRY_HEADER_SIZE - 4));
         return size + ENTRY_HEADER_SIZE;

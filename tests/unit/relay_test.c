@@ -77,7 +77,7 @@ static size_t encode(int i, uint8_t *bytes)
 {
     const struct relay_request made = relay_make_request(&requests[i]);
 
-    relay_encode_request(&made, bytes);
+    relay_encode_request(&made, bytes, NULL);
     return made.size;
 }
 
@@ -118,7 +118,7 @@ START_TEST(the_longest_value_arrives)
         kv_call_add(&request.call, (const uint8_t *)"k", 1);
         kv_call_add(&request.call, value, KV_VALUE_SIZE_MAX + more);
         const struct relay_request made = relay_make_request(&request);
-        relay_encode_request(&made, bytes);
+        relay_encode_request(&made, bytes, NULL);
         ck_assert_int_eq(relay_decode_request(bytes, made.size, &got, &needed),
                          more == 0 ? RELAY_WHOLE : RELAY_BROKEN);
     }

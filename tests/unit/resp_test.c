@@ -10,6 +10,10 @@
         name, input, sizeof(input) - 1, expected \
     }
 
+#define BYTES_65 \
+    "*1\r\n$4\r\nQUIT\r\n" \
+    "012345678901234567890123456789012345678901234567890"
+
 static const struct {
     const char *name, *input;
     size_t size;
@@ -28,9 +32,9 @@ static const struct {
     ROW("a quote that does not end", "set \"a\r\n", "unbalanced\n"),
     ROW("a quote within a word", "set \"a\"b\r\n", "unbalanced\n"),
     ROW("a count that is none", "*x\r\n", "ERR Protocol error: invalid multibulk length"),
-    ROW("as many as there may be", "*1048576\r\n:1\r\n",
+    ROW("as many as there may be", "*2147483647\r\n:1\r\n",
         "ERR Protocol error: expected '$', got ':'"),
-    ROW("too many", "*1048577\r\n", "ERR Protocol error: invalid multibulk length"),
+    ROW("too many", "*2147483648\r\n", "ERR Protocol error: invalid multibulk length"),
     ROW("a count beyond 64 bits", "*99999999999999999999\r\n",
         "ERR Protocol error: invalid multibulk length"),
     ROW("a count with a zero in front", "*01\r\n", "ERR Protocol error: invalid multibulk length"),
@@ -40,7 +44,21 @@ static const struct {
     ROW("a negative nothing", "*1\r\n$-0\r\n", "ERR Protocol error: invalid bulk length"),
     ROW("a length with a zero in front", "*1\r\n$01\r\n",
         "ERR Protocol error: invalid bulk length"),
-    ROW("too long an argument", "*1\r\n$65\r\n",
+    ROW("too long an argument is refused before it comes", "*1\r\n$536870912\r\n", "too long\n"),
+    ROW("and skipped", "*2\r\n$1\r\na\r\n$65\r\n" BYTES_65 "\r\nPING\r\n", "too long\n[PING]\n"),
+    ROW("with those after it",
+        "*4\r\n$65\r\n" BYTES_65 "\r\n$0\r\n\r\n$65\r\n" BYTES_65 "\r\n$4\r\nQUIT\r\nPING\r\n",
+        "too long\n[PING]\n"),
+    ROW("a skipped one without its end", "*1\r\n$65\r\n" BYTES_65 "x\nPING\r\n",
+        "too long\nERR Protocol error: invalid bulk length"),
+    ROW("with half of it", "*1\r\n$65\r\n" BYTES_65 "\rxPING\r\n",
+        "too long\nERR Protocol error: invalid bulk length"),
+    ROW("no bulk after it", "*2\r\n$65\r\n" BYTES_65 "\r\nPING\r\n",
+        "too long\nERR Protocol error: expected '$', got 'P'"),
+    ROW("no length after it", "*2\r\n$65\r\n" BYTES_65 "\r\n$536870913\r\n",
+        "too long\nERR Protocol error: invalid bulk length"),
+    ROW("more arguments than fit", "*700\r\n$1\r\na\r\n$4\r\nQUIT\r\n", "too large\n"),
+    ROW("longer than Redis allows", "*1\r\n$536870913\r\n",
         "ERR Protocol error: invalid bulk length: a value has at most 64 bytes here (ValueBytes)"),
     ROW("a length that is none, of the first of many", "*9\r\n$a\r\n",
         "ERR Protocol error: invalid bulk length"),

@@ -11,6 +11,7 @@ struct resp_transcript {
     uint8_t *bytes;
     size_t size;
     struct resp_progress progress;
+    struct resp_rest rest;
     char *text;
     size_t text_size;
     bool has_ended;
@@ -37,7 +38,7 @@ static inline void resp_write_arguments(struct resp_transcript *script,
     if (arguments == NULL || copy == NULL)
         abort();
     memcpy(copy, script->bytes, parsed->used);
-    uint32_t count = resp_arguments(copy, parsed, arguments);
+    uint32_t count = resp_arguments(copy, parsed, arguments, &(struct steps){ 0 });
     if (count > most)
         abort();
     for (uint32_t i = 0; i < count; i++) {
@@ -69,7 +70,10 @@ static inline void resp_feed(struct resp_transcript *script, const void *bytes, 
     script->size += size;
     while (!script->has_ended && script->size > 0 && script->size >= script->need) {
         script->looked_at += script->size - script->progress.offset;
-        resp_parse(script->bytes, script->size, &limits, &script->progress, &parsed);
+        if (resp_has_rest(&script->rest))
+            resp_skip(script->bytes, script->size, &script->rest, &parsed);
+        else
+            resp_parse(script->bytes, script->size, &limits, &script->progress, &parsed);
         if (parsed.status == RESP_NEED_MORE) {
             if (parsed.need <= script->size)
                 abort();
@@ -85,6 +89,11 @@ static inline void resp_feed(struct resp_transcript *script, const void *bytes, 
             abort();
         if (parsed.status == RESP_REQUEST)
             resp_write_arguments(script, &parsed);
+        if (parsed.status == RESP_TOO_LONG || parsed.status == RESP_TOO_LARGE) {
+            const char *line = parsed.status == RESP_TOO_LONG ? "too long\n" : "too large\n";
+            resp_write(script, line, strlen(line));
+            script->rest = parsed.rest;
+        }
         script->size -= parsed.used;
         memmove(script->bytes, script->bytes + parsed.used, script->size);
         script->progress = (struct resp_progress){ 0 };

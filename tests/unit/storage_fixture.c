@@ -75,7 +75,7 @@ static int append_entry(struct history *history, struct storage *storage, struct
     struct step *step = &history->steps[history->step_count];
     uint64_t chain = entry.index == 1 ? 0 : history->steps[history->newest[entry.index - 2]].chain;
     entry.clock_ms = 1000 + (uint64_t)history->step_count;
-    entry_seal(bytes, chain, &entry);
+    entry_seal(bytes, chain, &entry, NULL);
     int code = storage_append(storage, &entry);
     if (code < 0) {
         free(bytes);

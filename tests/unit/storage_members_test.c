@@ -231,7 +231,7 @@ static struct subject with_payload(uint16_t kind, const uint8_t *payload, size_t
         .size = (uint32_t)(ENTRY_HEADER_SIZE + size), .kind = kind, .term = 1, .index = 1
     };
     memcpy(bytes + ENTRY_HEADER_SIZE, payload, size);
-    entry_seal(bytes, 0, &entry);
+    entry_seal(bytes, 0, &entry, NULL);
     ck_assert_int_eq(storage_append(subject.storage, &entry), 0);
     ck_assert_int_eq(storage_flush(subject.storage, 1), 0);
     return subject;

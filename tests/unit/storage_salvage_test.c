@@ -270,7 +270,7 @@ START_TEST(of_a_barred_node_the_damaged_log_counts_until_another_is_newer)
     for (uint64_t index = SNAPSHOT_INDEX + 1; index <= 47; index++) {
         const struct step *step = &subject.history->steps[index - 1];
         struct entry entry;
-        ck_assert_int_eq(entry_parse(step->bytes, step->size, &entry), ENTRY_GOOD);
+        ck_assert_int_eq(entry_parse(step->bytes, step->size, &entry, NULL), ENTRY_GOOD);
         ck_assert_int_eq(storage_append(storage, &entry), 0);
     }
     ck_assert_int_eq(storage_flush(storage, 1), 0);

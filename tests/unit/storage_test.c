@@ -334,7 +334,7 @@ START_TEST(an_entry_that_is_shared_is_held_and_not_copied)
         shared[i] = shared_new(os, size);
         ck_assert_ptr_nonnull(shared[i]);
         memset(shared[i]->bytes, (int)i, size);
-        entry_seal(shared[i]->bytes, chain, &entry);
+        entry_seal(shared[i]->bytes, chain, &entry, NULL);
         chain = entry.chain;
         entry.shared = shared[i];
         ck_assert_int_eq(storage_append(storage, &entry), 0);

@@ -139,7 +139,7 @@ static void append_members(struct subject *subject, const uint32_t *votes, uint3
                            .term = 4,
                            .index = recovered.last_index + 1,
                            .clock_ms = recovered.last_clock_ms };
-    entry_seal(bytes, storage_chain(storage, recovered.last_index), &entry);
+    entry_seal(bytes, storage_chain(storage, recovered.last_index), &entry, NULL);
     ck_assert_int_eq(storage_append(storage, &entry), 0);
     ck_assert_int_eq(storage_flush(storage, 1), 0);
     storage_close(storage);

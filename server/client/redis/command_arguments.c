@@ -5,6 +5,7 @@
 #include <string.h>
 
 #include "kv/glob.h"
+#include "server/client/encode.h"
 
 #define SCRATCH_SIZE_MIN 4096
 #define PATTERN_SIZE_MAX 64
@@ -13,6 +14,8 @@ const char command_syntax_error[] = "ERR syntax error";
 const char command_wrong_count[] = "ERR wrong number of arguments for";
 const char command_channel_too_long[] = "ERR a channel or pattern has at most 1024 bytes here";
 _Static_assert(KV_CHANNEL_SIZE_MAX == 1024, "as the error says");
+const char command_too_large[] = "ERR a command or transaction has at most 256 MiB: split it";
+_Static_assert(KV_CALL_SIZE_MAX == 256 << 20, "as the error says");
 const char command_no_number[] = "ERR value is not an integer or out of range";
 
 static uint8_t to_lower(uint8_t byte)
@@ -83,8 +86,7 @@ static void reserve(struct command_scratch *scratch, size_t more)
 
     if (needed <= scratch->capacity)
         return;
-    while (scratch->capacity < needed)
-        scratch->capacity = scratch->capacity == 0 ? SCRATCH_SIZE_MIN : 2 * scratch->capacity;
+    scratch->capacity = needed < SCRATCH_SIZE_MIN ? SCRATCH_SIZE_MIN : needed + needed / 4;
     scratch->bytes = realloc(scratch->bytes, scratch->capacity);
     if (scratch->bytes == NULL)
         abort();
@@ -100,6 +102,7 @@ void call_begin(const struct command_input *input, struct command_scratch *scrat
                 enum kv_opcode opcode)
 {
     scratch->size = 0;
+    scratch->steps = input->steps;
     scratch->call = (struct kv_call){
         .opcode = opcode,
         .value_max = input->value_max,
@@ -114,13 +117,19 @@ static uint8_t *add_room(struct command_scratch *scratch, size_t size)
     return scratch->bytes + scratch->size - size;
 }
 
+static void copy(struct command_scratch *scratch, const struct kv_argument *argument)
+{
+    (void)encode_argument(argument, add_room(scratch, kv_argument_size(argument->size)),
+                          scratch->steps);
+}
+
 void call_add_copy(struct command_scratch *scratch, const struct kv_argument *argument)
 {
     struct kv_call *call = &scratch->call;
 
-    if (scratch->size == 0 && call->count > 0)
-        kv_call_encode_arguments(call, add_room(scratch, call->arguments_size));
-    (void)kv_argument_encode(argument, add_room(scratch, kv_argument_size(argument->size)));
+    for (uint32_t i = 0, borrowed = scratch->size == 0 ? call->count : 0; i < borrowed; i++)
+        copy(scratch, &call->pair[i]);
+    copy(scratch, argument);
     call->count++;
 }
 
@@ -135,7 +144,7 @@ void call_add(struct command_scratch *scratch, const struct kv_argument *argumen
 void call_add_all(const struct command_input *input, struct command_scratch *scratch,
                   uint32_t first)
 {
-    for (uint32_t i = first; i < input->count; i++)
+    for (uint32_t i = first; command_has(input, i); i++)
         call_add(scratch, &input->arguments[i]);
 }
 
@@ -144,13 +153,14 @@ void call_add_encoded(struct command_scratch *scratch, const uint8_t *bytes, siz
 {
     if (size == 0)
         return;
-    memcpy(add_room(scratch, size), bytes, size);
+    steps_copy(scratch->steps, add_room(scratch, size), bytes, size);
     scratch->call.count += count;
 }
 
 void call_add_call(struct command_scratch *scratch, const struct kv_call *call)
 {
-    kv_call_encode_argument(call, add_room(scratch, kv_argument_size(kv_call_size(call))));
+    encode_inner_call(call, add_room(scratch, kv_argument_size(kv_call_size(call))),
+                      scratch->steps);
     scratch->call.count++;
 }
 
@@ -163,11 +173,8 @@ const char *call_make_script(struct command_scratch *scratch, enum request_type 
         call->arguments = scratch->bytes;
         call->arguments_size = scratch->size;
     }
-    if (kv_call_size(call) > KV_VALUE_SIZE_MAX &&
-        kv_command_of(call).value_size > KV_VALUE_SIZE_MAX)
-        return "ERR a command has at most 64 MiB";
-    if (call->count > KV_CALL_ARGUMENTS_MAX)
-        return "ERR one command has at most 65536 keys and values: split it";
+    if (kv_call_size(call) > KV_CALL_SIZE_MAX)
+        return command_too_large;
     *request = (struct request){ .type = type, .call = *call };
     return NULL;
 }
@@ -179,8 +186,6 @@ const char *call_make(struct command_scratch *scratch, struct request *request)
     if (error == NULL && kv_command_type_of(&scratch->call) == KV_CALL &&
         !kv_call_is_proper(&scratch->call))
         return "ERR not offered with these arguments"; /* it would stop every node */
-    if (error == NULL && kv_call_words(&scratch->call) > KV_CALL_ARGUMENTS_MAX)
-        return "ERR one command has at most 65536 keys and values: split it";
     return error;
 }
 

@@ -78,7 +78,7 @@ MAKER(make_bitfield)
 
     call_begin(input, scratch, KV_CALL_GET_FIELDS);
     call_add(scratch, ARGUMENT(1));
-    for (uint32_t i = 2; i < input->count && error == NULL;) {
+    for (uint32_t i = 2; command_has(input, i) && error == NULL;) {
         if (argument_is(ARGUMENT(i), "overflow") && i + 1 < input->count) {
             error = parse_overflow(ARGUMENT(i + 1), &field.overflow);
             i += 2;

@@ -77,7 +77,7 @@ static const char *read_options(const struct command *command, const struct comm
     struct kv_call *call = &scratch->call;
     int64_t read;
 
-    for (uint32_t at = 5; at < input->count; at++) {
+    for (uint32_t at = 5; command_has(input, at); at++) {
         if (call->numbers[0] == KV_GROUP_CREATE && argument_is(ARGUMENT(at), "mkstream")) {
             call->options |= KV_MAKE_STREAM;
             continue;
@@ -137,7 +137,7 @@ static const char *read_reading(const struct command_input *input, struct readin
     const char *error = NULL;
     uint32_t at = 1;
 
-    while (error == NULL && at < input->count && !argument_is(ARGUMENT(at), "streams")) {
+    while (error == NULL && command_has(input, at) && !argument_is(ARGUMENT(at), "streams")) {
         const uint32_t more = input->count - at - 1;
         if (argument_is(ARGUMENT(at), "noack")) {
             reading->options |= KV_NO_PENDING;
@@ -240,7 +240,7 @@ static const char *read_claiming(const struct command_input *input, uint32_t at,
     struct kv_call *call = &scratch->call;
     int64_t times;
 
-    for (; at < input->count; at++) {
+    for (; command_has(input, at); at++) {
         const bool is_idle = argument_is(ARGUMENT(at), "idle");
         const bool has_value = at + 1 < input->count;
         if (argument_is(ARGUMENT(at), "force")) {
@@ -279,7 +279,7 @@ MAKER(make_xclaim)
     const char *error = add_names(input, scratch, 1, 2);
     if (error == NULL && read_count(ARGUMENT(4), &scratch->call.numbers[0]) != NULL)
         error = "ERR Invalid min-idle-time argument for XCLAIM";
-    while (end < input->count && id_read(ARGUMENT(end), 0, &id))
+    while (command_has(input, end) && id_read(ARGUMENT(end), 0, &id))
         end++;
     if (error == NULL)
         error = read_claiming(input, end, scratch, &claiming);
@@ -305,7 +305,7 @@ MAKER(make_xautoclaim)
         error = "ERR Invalid min-idle-time argument for XAUTOCLAIM";
     if (error == NULL)
         error = id_add_bound(scratch, ARGUMENT(5), false);
-    for (uint32_t at = 6; at < input->count && error == NULL; at++) {
+    for (uint32_t at = 6; command_has(input, at) && error == NULL; at++) {
         if (argument_is(ARGUMENT(at), "justid"))
             scratch->call.options = KV_ONLY_IDS;
         else if (at + 1 == input->count || !argument_is(ARGUMENT(at), "count"))

@@ -49,7 +49,7 @@ static const char *check_conditions(const struct command_input *input,
     static const char *const names[] = { "nx", "xx", "gt", "lt" };
     uint32_t given = 0;
 
-    for (uint32_t i = 3; i < input->count; i++) {
+    for (uint32_t i = 3; command_has(input, i); i++) {
         int n = 0;
         while (n < 4 && !argument_is(ARGUMENT(i), names[n]))
             n++;

@@ -64,7 +64,7 @@ MAKER(make_zadd)
     uint16_t given = command->options;
     uint32_t at = 2;
 
-    for (bool is_option = command->options == 0; is_option && at < input->count;) {
+    for (bool is_option = command->options == 0; is_option && command_has(input, at);) {
         is_option = false;
         for (size_t i = 0; i < sizeof options / sizeof options[0] && !is_option; i++) {
             is_option = argument_is(ARGUMENT(at), options[i].word);
@@ -86,7 +86,7 @@ MAKER(make_zadd)
     call_begin(input, scratch, KV_CALL_ZADD);
     scratch->call.options = given;
     call_add_copy(scratch, ARGUMENT(1));
-    for (; at < input->count; at += 2) {
+    for (; command_has(input, at); at += 2) {
         if (!add_score(scratch, ARGUMENT(at)))
             return "ERR value is not a valid float";
         call_add_copy(scratch, ARGUMENT(at + 1));
@@ -177,7 +177,7 @@ static const char *read_options(const struct command *command, const struct comm
     static const char *const names[] = { "sum", "min", "max" };
     const bool joins = command->numbers[0] != KV_SETS_SUBTRACT;
 
-    while (at < input->count) {
+    while (command_has(input, at)) {
         const uint32_t more = input->count - at - 1;
         if (joins && more >= keys && argument_is(ARGUMENT(at), "weights")) {
             found->weights = ARGUMENT(at + 1);

@@ -59,7 +59,7 @@ static const char *read_options(const struct command_input *input, uint32_t *at,
     const bool adds = scratch->call.opcode == KV_CALL_XADD;
     const char *error = NULL;
 
-    for (uint32_t last = 0; error == NULL && *at < input->count && *at != last;) {
+    for (uint32_t last = 0; error == NULL && command_has(input, *at) && *at != last;) {
         last = *at;
         if (adds && argument_is(ARGUMENT(*at), "nomkstream")) {
             scratch->call.options |= KV_IF_PRESENT;
@@ -139,7 +139,7 @@ MAKER(make_xadd)
     if (id_read(ARGUMENT(at), 0, &id) && id.ms == 0 && id.seq == 0)
         return "ERR The ID specified in XADD must be greater than 0-0";
     add_least(scratch, &trimming);
-    for (at++; at < input->count; at++)
+    for (at++; command_has(input, at); at++)
         call_add_copy(scratch, ARGUMENT(at));
     return call_make(scratch, request);
 }
@@ -180,7 +180,7 @@ MAKER(make_xsetid)
 
     if (!id_read(ARGUMENT(2), 0, &id))
         return id_error;
-    for (uint32_t at = 3; at < input->count; at += 2) {
+    for (uint32_t at = 3; command_has(input, at); at += 2) {
         const bool is_added = argument_is(ARGUMENT(at), "entriesadded");
         if (at + 1 == input->count || (!is_added && !argument_is(ARGUMENT(at), "maxdeletedid")))
             return command_syntax_error;
@@ -218,7 +218,7 @@ MAKER(make_xrange)
     const char *error = id_add_bound(scratch, ARGUMENT(first), false);
     if (error == NULL)
         error = id_add_bound(scratch, ARGUMENT(5 - first), true);
-    for (uint32_t at = 4; at < input->count && error == NULL; at += 2) {
+    for (uint32_t at = 4; command_has(input, at) && error == NULL; at += 2) {
         if (at + 1 == input->count || !argument_is(ARGUMENT(at), "count"))
             return command_syntax_error;
         error = argument_number(ARGUMENT(at + 1), &count) ? NULL : command_no_number;
@@ -262,7 +262,7 @@ MAKER(make_xread)
     int64_t count = 0, wait_ms = -1;
     uint32_t at = 1;
 
-    for (; at < input->count && !argument_is(ARGUMENT(at), "streams"); at += 2) {
+    for (; command_has(input, at) && !argument_is(ARGUMENT(at), "streams"); at += 2) {
         if (argument_is(ARGUMENT(at), "group") || argument_is(ARGUMENT(at), "noack"))
             return "ERR The GROUP and NOACK options are only supported by XREADGROUP. You called "
                    "XREAD instead.";

@@ -404,7 +404,7 @@ static bool take_word(struct reader *reader, const struct part *group, const cha
     struct command_scratch *scratch = reader->scratch;
     struct kv_call *call = &scratch->call;
 
-    if (left(reader) == 0)
+    if (!command_has(reader->input, reader->next))
         return false;
     while (word < parts + group->end &&
            !is_said(word->word, &reader->input->arguments[reader->next]))

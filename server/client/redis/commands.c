@@ -543,10 +543,11 @@ const char *command_check(const struct command *command, const struct command_in
     const struct command_words *words = command_words(command, scratch);
     if (!command_takes(words->arity, input->count))
         return command_error(command, scratch, command_wrong_count);
-    int count = (int)input->count, last = words->last_key;
+    int last = words->last_key;
     if (last < 0)
-        last += count;
-    for (int i = words->first_key; i > 0 && i <= last && i < count && error == NULL;
+        last += (int)input->count;
+    for (int i = words->first_key;
+         i > 0 && i <= last && command_has(input, (uint32_t)i) && error == NULL;
          i += words->key_step)
         error = command_check_key(input, scratch, &input->arguments[i]);
     return error;

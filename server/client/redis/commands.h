@@ -16,6 +16,7 @@
 #include <stdint.h>
 
 #include "kv/call.h"
+#include "server/base/steps.h"
 #include "server/client/redis/command_words.h"
 #include "server/client/request.h"
 #include "server/entry.h"
@@ -42,7 +43,8 @@ struct command_scratch {
     uint8_t *bytes; /* encoded arguments, if there are more than two */
     size_t size, capacity;
     struct kv_call call;
-    int64_t wait_ms; /* see struct request; -1: the command does not wait */
+    struct steps *steps; /* those of the input */
+    int64_t wait_ms;     /* see struct request; -1: the command does not wait */
     struct command_words words[COMMAND_WORDS_KEPT]; /* parsed words of the last commands */
     char error[384];
     struct kv_argument denied; /* what the user has no right to, if that is the error */
@@ -58,7 +60,16 @@ struct command_input {
     uint32_t database;           /* selected by the connection or the script */
     uint32_t level;              /* the cluster's feature level (server/entry.h) */
     const struct rights *rights; /* of the user (rights.h); NULL: everything is allowed */
+    struct steps *steps;         /* may be NULL */
 };
+
+/* Whether the input has argument `i`. It counts a step, so use it in every loop over arguments. */
+static inline bool command_has(const struct command_input *input, uint32_t i)
+{
+    if (input->steps != NULL)
+        steps_add(input->steps);
+    return i < input->count;
+}
 
 /* The result of handling the request at the front of the input. */
 enum step {

@@ -66,50 +66,65 @@ static enum found read_count(const uint8_t *bytes, size_t size, size_t *at, uint
     return is_zero ? FOUND_WRONG : FOUND;
 }
 
+/* Reads the line before an argument, and moves `*at` after it. Refuses a wrong one. */
+static inline enum found read_length(const uint8_t *bytes, size_t size, size_t *at,
+                                     uint64_t *length, struct resp_parsed *parsed)
+{
+    if (bytes[*at] != '$') {
+        char what[32];
+        snprintf(what, sizeof what, "expected '$', got '%c'",
+                 bytes[*at] >= ' ' && bytes[*at] < 0x7f ? bytes[*at] : '?');
+        refuse(parsed, what);
+        return FOUND_WRONG;
+    }
+    ++*at;
+    enum found found = read_number(bytes, size, at, length);
+    if (found == FOUND_WRONG)
+        refuse(parsed, "invalid bulk length");
+    return found;
+}
+
+static void refuse_argument(const struct resp_limits *limits, uint64_t length,
+                            uint32_t arguments_after, struct resp_parsed *parsed)
+{
+    char what[RESP_TEXT_MAX - sizeof "ERR Protocol error:"];
+
+    if (length <= RESP_LENGTH_MAX) {
+        parsed->status = length > limits->argument ? RESP_TOO_LONG : RESP_TOO_LARGE;
+        parsed->rest = (struct resp_rest){ (uint32_t)length + 2, arguments_after };
+        return;
+    }
+    snprintf(what, sizeof what,
+             "invalid bulk length: a value has at most %" PRIu32 " bytes here (ValueBytes)",
+             limits->argument);
+    refuse(parsed, what);
+}
+
 /* Checks the argument at progress->offset. If it is complete, moves the offset after it and returns
  * true. */
 static bool pass_argument(const uint8_t *bytes, size_t size, const struct resp_limits *limits,
                           struct resp_progress *progress, struct resp_parsed *parsed)
 {
     size_t at = progress->offset, later = (size_t)(progress->left - 1) * ARGUMENT_SIZE_MIN;
-    uint64_t length;
+    uint64_t length = 0;
 
     if (at == size) {
         need_more(parsed, at + 1, at + ARGUMENT_SIZE_MIN + later);
         return false;
     }
-    if (bytes[at] != '$') {
-        char what[32];
-        snprintf(what, sizeof what, "expected '$', got '%c'",
-                 bytes[at] >= ' ' && bytes[at] < 0x7f ? bytes[at] : '?');
-        refuse(parsed, what);
-        return false;
-    }
-    at++;
-    enum found found = read_number(bytes, size, &at, &length);
-    if (found == FOUND_NOT_YET) {
+    enum found found = read_length(bytes, size, &at, &length, parsed);
+    if (found == FOUND_NOT_YET)
         need_more(parsed, size + 1, size + 1 + later);
+    if (found != FOUND)
         return false;
-    }
-    if (found == FOUND_WRONG) {
-        refuse(parsed, "invalid bulk length");
-        return false;
-    }
-    if (length > limits->argument) {
-        char what[RESP_TEXT_MAX - sizeof "ERR Protocol error:"];
-        snprintf(what, sizeof what,
-                 "invalid bulk length: a value has at most %" PRIu32 " bytes here (ValueBytes)",
-                 limits->argument);
-        refuse(parsed, what);
-        return false;
-    }
     if (limits->is_stranger && length > RESP_STRANGER_ARGUMENT_SIZE_MAX) {
         refuse(parsed, "unauthenticated bulk length");
         return false;
     }
     size_t end = at + length + 2;
-    if (end + later > limits->request) {
-        refuse(parsed, "too large a request");
+    if (length > limits->argument || end + later > limits->request) {
+        parsed->used = at;
+        refuse_argument(limits, length, progress->left - 1, parsed);
         return false;
     }
     if (size < end) {
@@ -139,7 +154,7 @@ static void parse_array(const uint8_t *bytes, size_t size, const struct resp_lim
             need_more(parsed, size + 1, size + 1);
             return;
         }
-        if (found == FOUND_WRONG || count > RESP_ARGUMENTS_MAX) {
+        if (found == FOUND_WRONG || count > RESP_COUNT_MAX) {
             refuse(parsed, "invalid multibulk length");
             return;
         }
@@ -175,6 +190,42 @@ static uint32_t take_length(const uint8_t **at)
     return sum;
 }
 
+/* Skips bytes of the current argument from `*at` on. Returns false if its line end is wrong. */
+static bool skip_bytes(const uint8_t *bytes, size_t size, size_t *at, struct resp_rest *rest)
+{
+    if (rest->bytes <= 2)
+        return bytes[(*at)++] == (rest->bytes-- == 2 ? '\r' : '\n');
+    const size_t count = size - *at < rest->bytes - 2 ? size - *at : rest->bytes - 2;
+    *at += count;
+    rest->bytes -= (uint32_t)count;
+    return true;
+}
+
+void resp_skip(const uint8_t *bytes, size_t size, struct resp_rest *rest,
+               struct resp_parsed *parsed)
+{
+    parsed->status = RESP_SKIPPED;
+    parsed->used = 0;
+    while (parsed->used < size && resp_has_rest(rest)) {
+        size_t at = parsed->used;
+        uint64_t length = 0;
+        if (rest->bytes > 0) {
+            if (skip_bytes(bytes, size, &parsed->used, rest))
+                continue;
+        } else if (read_length(bytes, size, &at, &length, parsed) != FOUND) {
+            break;
+        } else if (length <= RESP_LENGTH_MAX) {
+            *rest = (struct resp_rest){ (uint32_t)length + 2, rest->arguments - 1 };
+            parsed->used = at;
+            continue;
+        }
+        refuse(parsed, "invalid bulk length");
+        break;
+    }
+    if (parsed->status == RESP_SKIPPED && parsed->used == 0)
+        need_more(parsed, size + 1, size + 1);
+}
+
 bool resp_name(const uint8_t *bytes, const struct resp_progress *progress, struct kv_argument *name)
 {
     if (progress->left == progress->count)
@@ -186,7 +237,7 @@ bool resp_name(const uint8_t *bytes, const struct resp_progress *progress, struc
 }
 
 static uint32_t cut_array(const uint8_t *at, const struct resp_parsed *parsed,
-                          struct kv_argument *arguments)
+                          struct kv_argument *arguments, struct steps *steps)
 {
     for (uint32_t i = 0; i < parsed->found_count; i++)
         arguments[i] = parsed->found[i];
@@ -198,6 +249,7 @@ static uint32_t cut_array(const uint8_t *at, const struct resp_parsed *parsed,
         uint32_t size = take_length(&at);
         arguments[i] = (struct kv_argument){ at, size };
         at += size + 2;
+        steps_add(steps);
     }
     return count;
 }
@@ -315,8 +367,8 @@ uint32_t resp_count(const struct resp_progress *progress, const struct resp_pars
 }
 
 uint32_t resp_arguments(uint8_t *bytes, const struct resp_parsed *parsed,
-                        struct kv_argument *arguments)
+                        struct kv_argument *arguments, struct steps *steps)
 {
-    return bytes[0] == '*' ? cut_array(bytes, parsed, arguments)
+    return bytes[0] == '*' ? cut_array(bytes, parsed, arguments, steps)
                            : cut_line(bytes, parsed, arguments);
 }

@@ -7,7 +7,8 @@
  * incomplete request is already checked.
  *
  * After a protocol error, the start of the next request is unknown, so the connection ends with
- * Redis's error message. */
+ * Redis's error message. A request that is only too large is refused as soon as that shows, and its
+ * rest is skipped without being kept. */
 #pragma once
 
 #include <stdbool.h>
@@ -15,15 +16,20 @@
 #include <stdint.h>
 
 #include "kv/call.h"
+#include "server/base/steps.h"
 #include "server/client/request.h"
 
-#define RESP_ARGUMENTS_MAX (1024u * 1024u)
+/* As in Redis, larger numbers are taken for errors of the protocol. */
+#define RESP_COUNT_MAX INT32_MAX
+#define RESP_LENGTH_MAX (512u << 20)
 #define RESP_LINE_SIZE_MAX (64u * 1024u) /* for lines of words */
 
 enum resp_status {
     RESP_NEED_MORE, /* call again with at least `need` bytes */
     RESP_REQUEST,   /* complete, with `used` bytes: call resp_arguments() */
-    RESP_SKIPPED,   /* an empty request of `used` bytes */
+    RESP_SKIPPED,   /* `used` bytes that mean nothing, such as an empty request */
+    RESP_TOO_LONG,  /* an argument is. After `used` bytes, call resp_skip() with `rest` */
+    RESP_TOO_LARGE, /* the request is; the same */
     RESP_FATAL,     /* `text` is the error; close the connection */
 };
 
@@ -31,6 +37,12 @@ enum resp_status {
 struct resp_progress {
     size_t offset; /* the bytes before it are valid */
     uint32_t count, left;
+};
+
+/* What is left of a refused request. All zero: nothing. */
+struct resp_rest {
+    uint32_t bytes;     /* of the current argument, with its line end */
+    uint32_t arguments; /* after that one */
 };
 
 struct resp_limits {
@@ -47,6 +59,7 @@ struct resp_parsed {
     enum resp_status status;
     size_t used, need;
     size_t whole; /* RESP_NEED_MORE: the minimum size of the request */
+    struct resp_rest rest;
     /* For resp_arguments(): all arguments, if there are at most RESP_FOUND_MAX and the request was
      * complete at the first call. Otherwise found_count is 0. */
     uint32_t found_count;
@@ -57,6 +70,14 @@ struct resp_parsed {
 /* Parses the request at the front of `bytes`. */
 void resp_parse(const uint8_t *bytes, size_t size, const struct resp_limits *limits,
                 struct resp_progress *progress, struct resp_parsed *parsed);
+
+static inline bool resp_has_rest(const struct resp_rest *rest)
+{
+    return (rest->bytes | rest->arguments) != 0;
+}
+/* Instead of resp_parse(), while there is a rest. RESP_SKIPPED, RESP_NEED_MORE or RESP_FATAL. */
+void resp_skip(const uint8_t *bytes, size_t size, struct resp_rest *rest,
+               struct resp_parsed *parsed);
 
 /* Finds the first argument of an array that was refused. False: it was not complete. */
 bool resp_name(const uint8_t *bytes, const struct resp_progress *progress,
@@ -69,7 +90,7 @@ uint32_t resp_count(const struct resp_progress *progress, const struct resp_pars
  * is not closed: then close the connection. Quoted words are unquoted in place, so pass a copy of a
  * line of words if it may be parsed again. */
 uint32_t resp_arguments(uint8_t *bytes, const struct resp_parsed *parsed,
-                        struct kv_argument *arguments);
+                        struct kv_argument *arguments, struct steps *steps);
 
 enum resp_version { RESP_2 = 2, RESP_3 = 3 };
 

@@ -546,15 +546,17 @@ static uint32_t more_access_by(const struct command *command)
 
 /* EVAL: the source, then as many keys as the first number says. */
 static bool may_run_on_keys(const struct rights *rights, const struct kv_call *script,
-                            struct kv_argument *key)
+                            struct kv_argument *key, struct steps *steps)
 {
     const uint32_t access = (script->options & SCRIPT_READS_ONLY) != 0 ? READS : READS | WRITES;
     size_t offset = 0;
 
     (void)kv_call_next(script, &offset, key);
-    for (int64_t i = 0; i < script->numbers[0] && kv_call_next(script, &offset, key); i++)
+    for (int64_t i = 0; i < script->numbers[0] && kv_call_next(script, &offset, key); i++) {
+        (void)steps_piece(steps, key->size + rights->size);
         if (!may_touch(rights, key, access))
             return false;
+    }
     return true;
 }
 
@@ -592,7 +594,7 @@ const char *rights_check_call(const struct rights *rights, const struct command 
         return NULL;
     *argument = (struct kv_argument){ (const uint8_t *)"*", 1 };
     if (request->type == REQUEST_SCRIPT)
-        return may_run_on_keys(rights, call, argument) ? NULL : no_key;
+        return may_run_on_keys(rights, call, argument, scratch->steps) ? NULL : no_key;
     if (call->opcode == KV_CALL_PUBLISH) {
         (void)kv_call_next(call, &offset, argument);
         return rights_may_hear(rights, argument, false) ? NULL : rights_no_channel;
@@ -604,6 +606,7 @@ const char *rights_check_call(const struct rights *rights, const struct command 
     if (call->opcode == KV_CALL_SCAN || call->opcode == KV_CALL_FIND)
         return may_read_all(rights) ? NULL : narrow(rights, scratch, request);
     for (uint32_t i = 0; kv_call_next(call, &offset, argument); i++) {
+        (void)steps_piece(scratch->steps, argument->size + rights->size);
         if (kv_call_has_key_at(call, i) &&
             (!may_touch(rights, argument, access_by(call, i) | more_access_by(command)) ||
              (kv_is_changes(argument) && !may_read_all(rights)))) /* it names all keys */

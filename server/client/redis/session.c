@@ -1,5 +1,6 @@
 #include "server/client/redis/session.h"
 
+#include <inttypes.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -7,6 +8,8 @@
 #include "server/client/connection.h"
 #include "server/client/redis/command_arguments.h"
 #include "server/client/redis/subscribe.h"
+
+#define BYTES_KEPT (4u << 20) /* of each part of struct session_memory, between requests */
 
 /* -- Which protocol ---------------------------------------------------------------------------- */
 
@@ -89,19 +92,20 @@ static void *grow(void *memory, size_t size)
 static uint32_t cut(struct client *client, const uint8_t *bytes, const struct resp_parsed *parsed)
 {
     struct session_memory *memory = &client->clients->memory_for_sessions;
+    struct steps *steps = &client->clients->owner.steps;
     uint32_t most = resp_count(&client->session->progress, parsed);
 
     if (most > memory->argument_capacity) {
-        memory->argument_capacity = 2 * most;
+        memory->argument_capacity = most + most / 4;
         memory->arguments =
             grow(memory->arguments, memory->argument_capacity * sizeof *memory->arguments);
     }
     if (bytes[0] == '*')
-        return resp_arguments((uint8_t *)(uintptr_t)bytes, parsed, memory->arguments);
+        return resp_arguments((uint8_t *)(uintptr_t)bytes, parsed, memory->arguments, steps);
     if (memory->line == NULL)
         memory->line = grow(NULL, RESP_LINE_SIZE_MAX);
     memcpy(memory->line, bytes, parsed->used);
-    return resp_arguments(memory->line, parsed, memory->arguments);
+    return resp_arguments(memory->line, parsed, memory->arguments, steps);
 }
 
 /* Answers an error after which the start of the next request is unknown, and ends the
@@ -287,6 +291,7 @@ static enum step take(struct client *client, const uint8_t *bytes, const struct 
                                                  : client->session->database,
         .level = clients->level,
         .rights = client->rights,
+        .steps = &clients->owner.steps,
     };
 
     if (count == 0)
@@ -315,18 +320,65 @@ static enum step take(struct client *client, const uint8_t *bytes, const struct 
     return is_exec ? refuse_exec(client, error) : refuse(client, error);
 }
 
+static void let_go(struct session_memory *memory)
+{
+    if (memory->scratch.capacity > BYTES_KEPT)
+        command_scratch_release(&memory->scratch);
+    if (memory->argument_capacity > BYTES_KEPT / sizeof *memory->arguments) {
+        free(memory->arguments);
+        memory->arguments = NULL;
+        memory->argument_capacity = 0;
+    }
+}
+
+/* Refuses a request of which only the front has come. It has the same effects as any refusal of its
+ * command. */
+static enum step refuse_large(struct client *client, const uint8_t *bytes,
+                              const struct resp_limits *limits, const struct resp_parsed *parsed)
+{
+    struct session *session = client->session;
+    const struct command *command = NULL;
+    struct kv_argument name;
+    char text[RESP_TEXT_MAX];
+    const char *error = text;
+
+    if (!input_may_answer(client))
+        return STEP_WAITS;
+    if (parsed->status == RESP_TOO_LONG)
+        snprintf(text, sizeof text, "ERR a value has at most %" PRIu32 " bytes here (ValueBytes)",
+                 limits->argument);
+    else if (limits->request < KV_CALL_SIZE_MAX)
+        snprintf(text, sizeof text,
+                 "ERR a command has at most %zu bytes here (ClientMemoryBytes): split it",
+                 limits->request);
+    else
+        error = command_too_large;
+    if (resp_name(bytes, &session->progress, &name)) {
+        session_note_limit(client, &name, error);
+        command = command_find(&name);
+    }
+    session->rest = parsed->rest;
+    session->is_watch_refused |= command != NULL && command->answer == session_watch;
+    session->is_astray |= command != NULL && command->answer == session_select;
+    bool is_exec = command != NULL && command->answer == session_exec;
+    return is_exec ? refuse_exec(client, error) : refuse(client, error);
+}
+
 enum step session_parse(struct client *client, const uint8_t *bytes, size_t size, size_t *used)
 {
     const struct resp_limits limits = {
         .argument = client->clients->limits.value_bytes,
-        .request = KV_VALUE_SIZE_MAX,
+        .request = client->clients->request_max,
         .is_stranger = !client->is_trusted,
     };
     struct resp_parsed parsed;
     struct kv_argument name;
     enum step step = STEP_DONE;
 
-    resp_parse(bytes, size, &limits, &client->session->progress, &parsed);
+    if (resp_has_rest(&client->session->rest))
+        resp_skip(bytes, size, &client->session->rest, &parsed);
+    else
+        resp_parse(bytes, size, &limits, &client->session->progress, &parsed);
     switch (parsed.status) {
     case RESP_NEED_MORE:
         client->input_need = parsed.need;
@@ -337,6 +389,11 @@ enum step session_parse(struct client *client, const uint8_t *bytes, size_t size
     case RESP_REQUEST:
         step = take(client, bytes, &parsed);
         client->session->input = NULL;
+        let_go(&client->clients->memory_for_sessions);
+        break;
+    case RESP_TOO_LONG:
+    case RESP_TOO_LARGE:
+        step = refuse_large(client, bytes, &limits, &parsed);
         break;
     case RESP_FATAL:
         if (resp_name(bytes, &client->session->progress, &name))
@@ -347,7 +404,7 @@ enum step session_parse(struct client *client, const uint8_t *bytes, size_t size
     if (step == STEP_DONE || step == STEP_ENDS) {
         *used = parsed.used;
         client->session->progress = (struct resp_progress){ 0 };
-        client->session->skips -= client->session->skips > 0 && parsed.status == RESP_REQUEST;
+        client->session->skips -= client->session->skips > 0 && parsed.status != RESP_SKIPPED;
     }
     return step;
 }

@@ -32,6 +32,7 @@ struct session_list {
 struct session {
     enum resp_version version;
     struct resp_progress progress;
+    struct resp_rest rest;
     char name[SESSION_NAME_MAX + 1], library[SESSION_NAME_MAX + 1];
 
     /* Pieces of the node's current answer, less the parts that they announce: 1 when it is whole. */

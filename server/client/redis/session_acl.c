@@ -39,7 +39,7 @@ static bool is_about_users(const struct command *command, const struct command_i
 {
     if (command->answer == session_auth)
         return input->count == 3 && !rights_is_default(ARGUMENT(1));
-    for (uint32_t i = 2; command->answer == session_hello && i + 2 < input->count; i++)
+    for (uint32_t i = 2; command->answer == session_hello && command_has(input, i + 2); i++)
         if (argument_is(ARGUMENT(i), "auth"))
             return !rights_is_default(ARGUMENT(i + 1));
     return command->subcommands == session_acl &&
@@ -100,7 +100,7 @@ static const char *add_words(const struct command_input *input, struct command_s
 {
     uint8_t text[KV_USER_RIGHTS_MAX + RIGHTS_WORD_SPARE];
 
-    for (uint32_t i = 3; i < input->count; i++) {
+    for (uint32_t i = 3; command_has(input, i); i++) {
         struct kv_argument word = { text, 0 };
         if (ARGUMENT(i)->size > KV_USER_RIGHTS_MAX)
             return "ERR a user has at most 16384 bytes of rules";

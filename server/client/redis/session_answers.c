@@ -34,6 +34,7 @@ static void put_piece(struct client *client, const struct kv_answer *answer)
 {
     struct resp_printed printed;
 
+    steps_add(&client->clients->owner.steps);
     resp_print(answer, client->session->version, &printed);
     const bool is_short =
         answer->keeper == NULL && printed.head_size + answer->size + 2 <= sizeof printed.head;
@@ -128,7 +129,7 @@ void session_end_told(struct client *client)
     session->asked.count = 0;
     session->is_muted = false;
     session_forget_own(session);
-    client_end_reply(client);
+    client_queue_flush(client);
 }
 
 /* -- From this layer --------------------------------------------------------------------------- */

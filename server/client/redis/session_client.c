@@ -137,7 +137,7 @@ static const char *check_ids(const struct command_input *input)
 {
     int64_t id;
 
-    for (uint32_t i = 3; i < input->count; i++)
+    for (uint32_t i = 3; command_has(input, i); i++)
         if (!argument_number(ARGUMENT(i), &id))
             return "ERR Invalid client ID";
     return NULL;
@@ -147,7 +147,7 @@ static bool has_one_of(const struct client *client, const struct command_input *
 {
     int64_t id;
 
-    for (uint32_t i = 3; i < input->count; i++)
+    for (uint32_t i = 3; command_has(input, i); i++)
         if (argument_number(ARGUMENT(i), &id) && (uint64_t)id == client_id(client))
             return true;
     return false;
@@ -272,7 +272,7 @@ static enum step kill_clients(struct client *client, const struct command_input 
         return end_all(client, &victims) > 0 ? say_ok(client)
                                              : refuse(client, "ERR No such client");
     }
-    for (uint32_t i = 2; i < input->count; i += 2) {
+    for (uint32_t i = 2; command_has(input, i); i += 2) {
         const char *error = i + 1 < input->count
                                 ? choose_victims(ARGUMENT(i), ARGUMENT(i + 1), &victims)
                                 : command_syntax_error;

@@ -237,7 +237,7 @@ enum step session_hello(struct client *client, const struct command_input *input
         return refuse(client, "ERR Protocol version is not an integer or out of range");
     if (version < 2 || version > 3)
         return refuse(client, "NOPROTO unsupported protocol version");
-    for (uint32_t i = 2; i < input->count; i++) {
+    for (uint32_t i = 2; command_has(input, i); i++) {
         if (argument_is(ARGUMENT(i), "auth") && i + 2 < input->count) {
             const char *error = authenticate(client, ARGUMENT(i + 1), ARGUMENT(i + 2));
             if (error != NULL)

@@ -290,7 +290,7 @@ static enum step say_info(struct client *client, const struct command_input *inp
     if (input->count == 2)
         return say_commands(client);
     session_say_array(client, input->count - 2);
-    for (uint32_t i = 2; i < input->count; i++) {
+    for (uint32_t i = 2; command_has(input, i); i++) {
         const struct command *command = command_find(ARGUMENT(i));
         if (command == NULL)
             session_say(client, KV_ANSWER_NULL);
@@ -305,12 +305,12 @@ static enum step say_all_docs(struct client *client, const struct command_input 
 {
     int64_t count = 0;
 
-    for (uint32_t i = 2; i < input->count; i++)
+    for (uint32_t i = 2; command_has(input, i); i++)
         count += command_find(ARGUMENT(i)) != NULL;
     session_say_map(client, input->count == 2 ? command_count() : count);
     for (size_t i = 0; input->count == 2 && command_at(i) != NULL; i++)
         say_docs(client, command_at(i));
-    for (uint32_t i = 2; i < input->count; i++)
+    for (uint32_t i = 2; command_has(input, i); i++)
         if (command_find(ARGUMENT(i)) != NULL)
             say_docs(client, command_find(ARGUMENT(i)));
     return STEP_DONE;

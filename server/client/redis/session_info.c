@@ -27,7 +27,7 @@ static enum step change_setting(struct client *client, const struct command_inpu
 
 static bool is_setting(const struct command_input *input, const char *name)
 {
-    for (uint32_t i = 2; i < input->count; i++)
+    for (uint32_t i = 2; command_has(input, i); i++)
         if (argument_fits(ARGUMENT(i), name))
             return true;
     return false;
@@ -371,7 +371,7 @@ static bool is_wanted(const struct command_input *input, const struct info_secti
 {
     bool is_wanted = input->count == 1;
 
-    for (uint32_t i = 1; i < input->count; i++)
+    for (uint32_t i = 1; command_has(input, i); i++)
         is_wanted |= argument_is(ARGUMENT(i), section->name) || argument_is(ARGUMENT(i), "all") ||
                      argument_is(ARGUMENT(i), "default") || argument_is(ARGUMENT(i), "everything");
     return is_wanted;

@@ -67,7 +67,7 @@ static const char *why_not(struct client *client, const struct command_input *in
 {
     size_t size = 0;
 
-    for (uint32_t i = 1; i < input->count; i++) {
+    for (uint32_t i = 1; command_has(input, i); i++) {
         if (input->arguments[i].size > KV_CHANNEL_SIZE_MAX)
             return command_channel_too_long;
         if (!rights_may_hear(client->rights, &input->arguments[i], kind_of(input) == OF_PATTERNS)) {
@@ -133,12 +133,12 @@ enum step session_subscribe(struct client *client, const struct command_input *i
         session_say_error(client, error);
         return STEP_DONE;
     }
-    for (uint32_t i = 1; i < input->count; i++)
+    for (uint32_t i = 1; command_has(input, i); i++)
         are_events = are_events && is_event(&input->arguments[i]);
-    for (uint32_t i = 1; i < input->count && are_events; i++)
+    for (uint32_t i = 1; command_has(input, i) && are_events; i++)
         join(client, kind_of(input), &input->arguments[i]);
     if (are_events) {
-        client_end_reply(client);
+        client_queue_flush(client);
         return STEP_DONE;
     }
     client->session->on_told = end_subscribe;
@@ -184,14 +184,14 @@ enum step session_unsubscribe(struct client *client, const struct command_input 
 
     if (input->count == 1)
         leave_all(client, kind);
-    for (uint32_t i = 1; i < input->count; i++) {
+    for (uint32_t i = 1; command_has(input, i); i++) {
         struct subscription *found = subscriptions_find(client, kind, &input->arguments[i]);
         if (found != NULL)
             leave(client, found);
         else
             confirm(client, kind, left[kind], &input->arguments[i]);
     }
-    client_end_reply(client);
+    client_queue_flush(client);
     return STEP_DONE;
 }
 
@@ -262,7 +262,7 @@ static struct buffer encode_names(const struct command_input *input)
 {
     struct buffer names = { 0 };
 
-    for (uint32_t i = 2; i < input->count; i++) {
+    for (uint32_t i = 2; command_has(input, i); i++) {
         const struct kv_argument *name = &input->arguments[i];
         uint8_t size[sizeof name->size];
         store_u32(size, name->size);

@@ -418,6 +418,11 @@ static void tell(struct client *client, const struct message *message, uint8_t *
 {
     if (client->is_ending)
         return;
+    if (client->output.size > client->clients->output_max) {
+        client_close_later(client, "slow reader: too many bytes of replies unread (OutputBytes)",
+                           &client->clients->stats.closed_slow_reader);
+        return;
+    }
     head[0] = client->session->version == RESP_3 ? '>' : '*';
     client_put(client, head, size);
     client_put_bytes(client, &(struct kv_answer){
@@ -425,7 +430,7 @@ static void tell(struct client *client, const struct message *message, uint8_t *
                                  .size = (uint32_t)message->size,
                                  .keeper = message->size < LENT_SIZE_MIN ? NULL : message->block,
                              });
-    client_end_reply(client);
+    client_queue_flush(client);
 }
 
 /* An event names a key, so it is for those who may read that. */

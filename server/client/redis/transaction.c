@@ -4,12 +4,25 @@
 #include <string.h>
 
 #include "server/client/connection.h"
+#include "server/client/encode.h"
 #include "server/client/redis/command_arguments.h"
 
 /* A list that has grown beyond this size frees its memory when it is cleared. */
 #define LIST_BYTES_KEPT 4096
-#define WATCHED_BYTES_MAX (1u << 20)
+#define LIST_BYTES_DOUBLED (1u << 20) /* a longer one grows by an eighth */
 #define OWN_BYTES_MAX (1u << 20)
+
+static const char no_memory[] = "OOM memory for clients is used up (ClientMemoryBytes)";
+
+/* The memory that the list needs for `more` bytes. */
+static size_t growth_of(const struct session_list *list, size_t more)
+{
+    const size_t needed = list->size + more;
+
+    if (needed <= list->capacity)
+        return 0;
+    return needed + (needed < LIST_BYTES_DOUBLED ? needed : needed / 8) - list->capacity;
+}
 
 /* Adds room for one more argument of `size` bytes. */
 static uint8_t *add_room(struct session *session, struct session_list *list, size_t size)
@@ -17,8 +30,9 @@ static uint8_t *add_room(struct session *session, struct session_list *list, siz
     size_t needed = list->size + kv_argument_size(size);
 
     if (needed > list->capacity) {
-        *session->memory += 2 * needed - list->capacity;
-        list->capacity = 2 * needed;
+        const size_t growth = growth_of(list, kv_argument_size(size));
+        *session->memory += growth;
+        list->capacity += growth;
         list->bytes = realloc(list->bytes, list->capacity);
         if (list->bytes == NULL)
             abort();
@@ -32,7 +46,8 @@ static void add(struct session *session, struct session_list *list, const void *
 {
     const struct kv_argument argument = { bytes, (uint32_t)size };
 
-    (void)kv_argument_encode(&argument, add_room(session, list, size));
+    (void)encode_argument(&argument, add_room(session, list, size),
+                          &session->client->clients->owner.steps);
 }
 
 static void clear(struct session *session, struct session_list *list)
@@ -59,24 +74,36 @@ void session_release_lists(struct session *session)
 
 /* -- Between MULTI and EXEC -------------------------------------------------------------------- */
 
+/* Makes room for `more` bytes of the transaction in the list. Returns NULL, or why there is none. */
+static const char *make_room(struct client *client, const struct session_list *list, size_t more)
+{
+    const struct session *session = client->session;
+
+    if (KV_CALL_HEADER_SIZE + session->watched.size + session->queued.size + more >
+        KV_CALL_SIZE_MAX)
+        return command_too_large;
+    return clients_make_room(client->clients, client, growth_of(list, more)) ? NULL : no_memory;
+}
+
+/* What follows a refusal is not kept, since EXEC will run nothing. */
 void session_queue(struct client *client, const struct request *request)
 {
     struct session *session = client->session;
-    size_t size = kv_call_size(&request->call);
+    const size_t size = kv_call_size(&request->call);
+    const char *error =
+        session->is_aborted ? NULL : make_room(client, &session->queued, kv_argument_size(size));
 
-    if (session->queued.size + size + session->watched.size > KV_VALUE_SIZE_MAX / 2) {
-        session->is_aborted = true;
-        session_say_error(client, "ERR a transaction has at most 32 MiB");
-        return;
-    }
-    if (!clients_make_room(client->clients, client, 2 * size)) {
-        session->is_aborted = true;
-        session_say_error(client, "OOM memory for clients is used up (ClientMemoryBytes)");
-        return;
-    }
+    session->is_aborted |= error != NULL;
     session->has_script |= request->type == REQUEST_SCRIPT;
-    kv_call_encode_argument(&request->call, add_room(session, &session->queued, size));
-    session_say_word(client, "QUEUED");
+    if (session->is_aborted)
+        clear(session, &session->queued);
+    else
+        encode_inner_call(&request->call, add_room(session, &session->queued, size),
+                          &client->clients->owner.steps);
+    if (error != NULL)
+        session_say_error(client, error);
+    else
+        session_say_word(client, "QUEUED");
 }
 
 void session_forget_watched(struct session *session)
@@ -118,11 +145,13 @@ void session_queue_own(struct client *client, const struct command_input *input)
     struct request request = { 0 };
 
     call_begin(input, scratch, KV_CALL_SAY);
-    for (uint32_t i = 0; i < input->count; i++)
+    for (uint32_t i = 0; command_has(input, i); i++)
         call_add_copy(scratch, &input->arguments[i]);
     if (session->own.size + scratch->size > OWN_BYTES_MAX) {
         session->is_aborted = true;
-        session_say_error(client, "ERR too many commands that are not about keys");
+        session_say_error(
+            client,
+            "ERR a transaction has at most 1 MiB of commands about the connection or the server");
         return;
     }
     add(session, &session->own, scratch->bytes, scratch->size);
@@ -151,7 +180,8 @@ static void answer_own(struct client *client, const struct command_input *input)
     if (is_reply) /* the rest of the transaction would lose its answers */
         session_say_error(client, "ERR CLIENT REPLY is not offered inside a transaction");
     else if (client->session->said_size > client->clients->limits.output_bytes / 4)
-        session_say_error(client, "ERR the answer may be longer than OutputBytes: ask for less");
+        session_say_error(client, "ERR answers about the server have at most a quarter of "
+                                  "OutputBytes in one transaction");
     else
         (void)command_find(&input->arguments[0])->answer(client, input);
 }
@@ -260,9 +290,16 @@ enum step session_exec(struct client *client, const struct command_input *input)
     call_begin(input, scratch, KV_CALL_TOGETHER);
     scratch->call.database = 0; /* each of them names its own */
     scratch->call.numbers[0] = session->watched.count / 2;
-    call_add_encoded(scratch, session->watched.bytes, session->watched.size,
-                     session->watched.count);
-    call_add_encoded(scratch, session->queued.bytes, session->queued.size, session->queued.count);
+    if (session->watched.count > 0) {
+        call_add_encoded(scratch, session->watched.bytes, session->watched.size,
+                         session->watched.count);
+        call_add_encoded(scratch, session->queued.bytes, session->queued.size,
+                         session->queued.count);
+    } else { /* no copy is needed */
+        scratch->call.arguments = session->queued.bytes;
+        scratch->call.arguments_size = session->queued.size;
+        scratch->call.count = session->queued.count;
+    }
     const char *error = session->has_script ? call_make_script(scratch, REQUEST_SCRIPT, &request)
                                             : call_make(scratch, &request);
     if (error != NULL) {
@@ -296,7 +333,7 @@ enum step session_ask_about(struct client *client, const struct command_input *i
     clear(session, &session->asked);
     session->asked_offset = 0;
     session->is_muted = session_is_silent(session);
-    for (uint32_t i = 1; i < input->count; i++)
+    for (uint32_t i = 1; command_has(input, i); i++)
         add(session, &session->asked, input->arguments[i].bytes, input->arguments[i].size);
     enum step step = input_offer(client, request);
     if (step != STEP_DONE) {
@@ -324,15 +361,16 @@ enum step session_watch(struct client *client, const struct command_input *input
         session_say_error(client, "ERR WATCH inside MULTI is not allowed");
         return STEP_DONE;
     }
-    size_t size = session->watched.size;
-    for (uint32_t i = 1; i < input->count; i++)
-        size += input->arguments[i].size;
-    if (size > WATCHED_BYTES_MAX)
-        return refuse_watch(client, "ERR too many keys are watched: EXEC or UNWATCH first");
+    size_t size = 0;
+    for (uint32_t i = 1; command_has(input, i); i++)
+        size += kv_argument_size(input->arguments[i].size) + kv_argument_size(KV_WATCHED_SIZE_MAX);
+    const char *error = make_room(client, &session->watched, size);
+    if (error != NULL)
+        return refuse_watch(client, error);
     session->on_told = NULL;
     call_begin(input, scratch, KV_CALL_VERSION);
     call_add_all(input, scratch, 1);
-    const char *error = call_make(scratch, &request);
+    error = call_make(scratch, &request);
     if (error != NULL)
         return refuse_watch(client, error);
     error = rights_check_call(client->rights, session->last, scratch, &request);

@@ -141,7 +141,7 @@ static bool is_far_behind(const struct node *node, uint32_t id)
 {
     const struct raft_peer *peer = raft_find_peer(&node->raft, id);
     uint64_t on_its_way =
-        (uint64_t)node->config->limits.peer_window_bytes + node_largest_entry(node->config);
+        (uint64_t)node->config->limits.peer_window_bytes + node_usual_entry(node->config);
     struct storage_stats stats;
 
     storage_stats(node->storage, &stats);

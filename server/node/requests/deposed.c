@@ -44,13 +44,13 @@ static void next_write(struct commands *commands, struct kv_call *call)
         call->options = command.ttl_ms > 0 ? KV_AT_FROM_NOW : 0;
 }
 
-static void put(struct haul *haul, const struct request *request)
+static void put(struct node *node, struct haul *haul, const struct request *request)
 {
     const struct relay_request made = relay_make_request(request);
 
     if (!buffer_reserve(&haul->bytes, made.size))
         abort();
-    relay_encode_request(&made, buffer_end(&haul->bytes));
+    relay_encode_request(&made, buffer_end(&haul->bytes), &node->steps);
     buffer_added(&haul->bytes, made.size);
 }
 
@@ -66,7 +66,7 @@ static bool is_kept(const struct node *node, const struct op *op, const struct c
 }
 
 /* Adds the bytes of the request. */
-static void copy(const struct node *node, struct haul *haul, const struct op_list *list,
+static void copy(struct node *node, struct haul *haul, const struct op_list *list,
                  const struct op *op, struct request *request)
 {
     request->rights = op->rights;
@@ -76,9 +76,9 @@ static void copy(const struct node *node, struct haul *haul, const struct op_lis
         buffer_add(&haul->bytes, op_list_asked(list, op), op->asked_size);
     } else if (!op->is_write) {
         kv_call_read(op_list_asked(list, op), op->asked_size, &request->call);
-        put(haul, request);
+        put(node, haul, request);
     } else if (node_serves(node, op->client) && haul->bytes.size < DEPOSED_BYTES_MAX) {
-        put(haul, request);
+        put(node, haul, request);
     }
 }
 

@@ -23,24 +23,24 @@
 /* -- What waits -------------------------------------------------------------------------------- */
 
 /* Encodes a request, and returns its size. */
-static uint32_t put(struct node_lane *lane, const struct request *request)
+static uint32_t put(struct node *node, struct node_lane *lane, const struct request *request)
 {
     const struct relay_request made = relay_make_request(request);
 
     if (!buffer_reserve(&lane->requests, made.size))
         abort();
-    relay_encode_request(&made, buffer_end(&lane->requests));
+    relay_encode_request(&made, buffer_end(&lane->requests), &node->steps);
     buffer_added(&lane->requests, made.size);
     return (uint32_t)made.size;
 }
 
-static void push(const struct node *node, struct node_lane *lane, struct client *client,
+static void push(struct node *node, struct node_lane *lane, struct client *client,
                  const struct request *request)
 {
     const struct node_forwarded forwarded = {
         .client = client,
         .asked_ns = node->now_ns,
-        .size = put(lane, request),
+        .size = put(node, lane, request),
         .kind = node_kind_of(request),
         .is_write = (request->type == REQUEST_SCRIPT && !script_is_kill(request)) ||
                     (request->type == REQUEST_CALL && kv_call_changes(&request->call)),

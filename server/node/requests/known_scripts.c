@@ -30,8 +30,8 @@ static const char *resolve_one(struct node *node, const struct kv_call *call,
     if (!scripts_find(scripts->interpreter, &argument, &source))
         return "NOSCRIPT No matching script. Please use EVAL.";
 
-    call_begin(&(struct command_input){ .database = call->database }, scratch,
-               (enum kv_opcode)SCRIPT_RUN);
+    call_begin(&(struct command_input){ .database = call->database, .steps = &node->steps },
+               scratch, (enum kv_opcode)SCRIPT_RUN);
     scratch->call.options = call->options;
     scratch->call.numbers[0] = call->numbers[0];
     call_add_copy(scratch, &source);
@@ -47,7 +47,7 @@ static const char *resolve_together(struct node *node, const struct kv_call *cal
                                     struct request *resolved)
 {
     struct node_scripts *scripts = &node->scripts;
-    const struct command_input input = { 0 };
+    const struct command_input input = { .steps = &node->steps };
     struct kv_argument argument;
     struct request request;
     struct kv_call one;
@@ -82,6 +82,9 @@ const char *node_resolve_scripts(struct node *node, const struct request *reques
                 : resolve_one(node, call, &node->scripts.whole, &resolved->call);
     resolved->noreply = request->noreply;
     resolved->rights = request->rights;
+    if (error == NULL && node->identity.feature_level < ENTRY_LEVEL_0_3 &&
+        client_is_too_large_for_older(resolved))
+        return "ERR " CLIENT_TOO_LARGE_FOR_OLDER; /* with its sources */
     return error;
 }
 

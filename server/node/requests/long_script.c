@@ -34,7 +34,7 @@ enum client_verdict node_take_long_script(struct node *node, struct client *clie
 
     assert(!node_has_long_script(node));
     op.asked_size = (uint32_t)kept.size;
-    relay_encode_request(&kept, op_list_add(&script->ops, &op));
+    relay_encode_request(&kept, op_list_add(&script->ops, &op), &node->steps);
     script->identity = node->scripts.program.identity;
     script->began_ns = 0;
     script->is_busy = false;

@@ -8,6 +8,7 @@
 #include "server/node/state.h"
 
 #define SMALL_VALUE_SIZE 256
+#define ANSWER_BYTES_MAX (UINT64_C(2) << 30) /* sizes of answers have 32 bits */
 /* A read that looks at more counts as if it told all that, so that few of them are in one turn. */
 #define LONG_READ_WORK (1u << 20)
 #define NEXT_WRITE_NS \
@@ -149,26 +150,19 @@ uint64_t node_bytes_ahead(const struct node *node)
 const char *node_why_no_space(const struct node *node, const struct kv_command *command,
                               const struct kv_cost *cost)
 {
-    const size_t size = kv_command_size(command);
-
-    if (size > node->config->limits.uncommitted_bytes)
-        return "UncommittedBytes: this write is larger than that";
     if (!fits_store(node, node_bytes_ahead(node), cost))
         return "memory (StoreBytes): delete keys, or raise the limit";
-    return node_why_no_room(node, size);
+    return node_why_no_room(node, kv_command_size(command));
 }
 
 const char *node_why_full(const struct node *node, const struct kv_command *command,
                           const struct kv_cost *cost, enum reply_error *error)
 {
-    const uint64_t limit = node->config->limits.uncommitted_bytes;
-    const size_t size = kv_command_size(command);
+    const uint64_t ahead = node_bytes_ahead(node);
 
-    *error = REPLY_NO_SPACE;
-    if (size > limit) /* waiting would not help */
-        return node_why_no_space(node, command, cost);
     *error = REPLY_BUSY;
-    if (node_bytes_ahead(node) + size > limit)
+    /* A write that is larger than the limit goes alone. */
+    if (ahead > 0 && ahead + kv_command_size(command) > node->config->limits.uncommitted_bytes)
         return "UncommittedBytes: too many bytes are waiting to be committed";
     if (!node_has_batch_left(node))
         return "1023 batches are waiting to be committed";
@@ -227,13 +221,16 @@ static bool fits_batch(const struct node *node, const struct kv_command *command
 }
 
 /* Whether a write waits at a limit that passes as entries commit. Redis's clients do not expect an
- * error there, and streams carry their requests. Only one that gets no reply waits even while nothing
- * commits. */
+ * error there, and streams carry their requests. A write that goes alone is no overload, so it causes
+ * no error either. Only one that gets no reply waits even while nothing commits. */
 static bool waits_at_limit(const struct node *node, const struct client *client,
-                           const struct request *request)
+                           const struct request *request, size_t size)
 {
+    const uint64_t limit = node->config->limits.uncommitted_bytes;
+
     return request->noreply || request->may_be_held ||
-           (!node->commits.are_stalled && (client_speaks_resp(client) || client_is_stream(client)));
+           (!node->commits.are_stalled && (client_speaks_resp(client) || client_is_stream(client) ||
+                                           size > limit || uncommitted_bytes(node) > limit));
 }
 
 /* Of the writes that are held, the one goes first whose connection was served longest ago. Otherwise
@@ -276,7 +273,8 @@ static enum client_verdict take_command(struct node *node, struct client *client
     if (waiting->moved_before > 0 && waiting->moved_before + cost.moved > NODE_MOVED_MAX)
         return CLIENT_HELD;
     const char *full = node_why_full(node, command, &cost, &error);
-    if (full != NULL && error == REPLY_BUSY && waits_at_limit(node, client, request))
+    if (full != NULL && error == REPLY_BUSY &&
+        waits_at_limit(node, client, request, kv_command_size(command)))
         return hold_at_limit(node, client);
     if (full != NULL)
         return node_refuse(client, request, error, full,
@@ -284,8 +282,11 @@ static enum client_verdict take_command(struct node *node, struct client *client
     if (is_another_next(node, client))
         return CLIENT_HELD;
 
-    if (is_large && !node_copy_large(node, client, command))
+    if (is_large && !node_copy_large(node, client, command)) {
+        if (node->commits.next_write == client_request_number(client))
+            (void)hold_at_limit(node, client); /* it stays the next one */
         return CLIENT_NEXT_TURN;
+    }
     if (is_large && node->waiting.commands > 0)
         return node_scripts_hold_batch(node) ? CLIENT_HELD : CLIENT_NEXT_TURN;
     if (node->commits.next_write == client_request_number(client))
@@ -503,6 +504,15 @@ static enum client_verdict pass_on(struct node *node, struct client *client,
                          : node_read_here(node, client, request);
 }
 
+uint64_t node_answer_max(const struct node *node)
+{
+    const struct config_limits *limits = &node->config->limits;
+    const uint64_t half = limits->client_memory_bytes / 2;
+    const uint64_t most = half < ANSWER_BYTES_MAX ? half : ANSWER_BYTES_MAX;
+
+    return most > limits->output_bytes ? most : limits->output_bytes;
+}
+
 uint64_t node_work_max(const struct node *node)
 {
     return (64u << 20) + 2 * (uint64_t)node->config->limits.value_bytes;
@@ -517,7 +527,7 @@ bool node_is_too_much(const struct node *node, const struct kv_call *call)
     struct kv_cost cost;
 
     kv_call_cost(node->kv, call, &pending, &cost);
-    return cost.moved > node_work_max(node) || cost.told > node->config->limits.output_bytes;
+    return cost.moved > node_work_max(node) || cost.told > node_answer_max(node);
 }
 
 /* In a client's place, Redis asks for so many entries of a stream. */
@@ -552,8 +562,8 @@ static const char *why_too_much(const struct node *node, const struct client *cl
                "consumers with XGROUP DELCONSUMER";
     if (cost.moved > node_work_max(node))
         return node_too_much_work + 4;
-    if (cost.told > node->config->limits.output_bytes)
-        return "the answer may be longer than OutputBytes: ask for less at a time";
+    if (cost.told > node_answer_max(node))
+        return "the answer may be longer than half of ClientMemoryBytes: ask for less at a time";
     return NULL;
 }
 

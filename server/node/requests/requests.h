@@ -52,10 +52,12 @@ bool node_log_own(struct node *node, const struct kv_command *command, const cha
  * once that is known. */
 bool node_awaits_room(struct node *node);
 void node_retry_held_writes(struct node *node);
+/* The longest answer: half of ClientMemoryBytes, up to 2 GiB; at least OutputBytes. */
+uint64_t node_answer_max(const struct node *node);
 /* How many bytes one request may copy or read: about 10 ms of work, since every node does nothing
  * else meanwhile. One value is always allowed, however long values may be. */
 uint64_t node_work_max(const struct node *node);
-/* Whether the call may be more than that, or have an answer beyond OutputBytes. */
+/* Whether the call may be more than that, or have too long an answer. */
 bool node_is_too_much(const struct node *node, const struct kv_call *call);
 /* Lets the call of a client that waits ask for fewer elements, as long as it is. */
 void node_ask_for_less(const struct node *node, struct kv_call *call);

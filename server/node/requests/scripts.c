@@ -333,7 +333,7 @@ static void push(struct node *node, struct op_list *list, struct op *op,
     op->asked_size = front + (uint32_t)answer->size;
     uint8_t *bytes = op_list_add(list, op);
     if (front == kept.size)
-        relay_encode_request(&kept, bytes);
+        relay_encode_request(&kept, bytes, NULL);
     else
         store_u32(bytes, front);
     steps_copy(&node->steps, bytes + front, buffer_front(answer), answer->size);

@@ -20,10 +20,12 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "server/client/encode.h"
 #include "server/node/effects.h"
 #include "server/node/state.h"
 
-#define BATCH_BYTES_KEPT (4u << 20)
+#define BATCH_BYTES_MIN (64u << 10)
+#define BATCH_BYTES_KEPT (4u << 20) /* a larger batch goes to the log without a copy */
 
 static void complete(struct node *node, const struct op *op, const struct reply *reply)
 {
@@ -156,18 +158,22 @@ struct op node_make_op(struct node *node, struct client *client, const struct re
     };
 }
 
+static void resize_batch(struct node_waiting *waiting, size_t capacity)
+{
+    waiting->shared = shared_resize(waiting->shared, capacity);
+    if (waiting->shared == NULL)
+        abort();
+    waiting->bytes = waiting->shared->bytes;
+    waiting->capacity = capacity;
+}
+
 void node_reserve_batch(struct node_waiting *waiting, size_t size)
 {
     if (waiting->size == 0)
         waiting->size = ENTRY_HEADER_SIZE;
     size_t needed = waiting->size + size;
-    if (needed <= waiting->capacity)
-        return;
-    while (waiting->capacity < needed)
-        waiting->capacity = waiting->capacity == 0 ? 64 * 1024 : 2 * waiting->capacity;
-    waiting->bytes = realloc(waiting->bytes, waiting->capacity);
-    if (waiting->bytes == NULL)
-        abort();
+    if (needed > waiting->capacity)
+        resize_batch(waiting, BATCH_BYTES_MIN + needed + needed / 4);
 }
 
 bool node_has_batch_left(const struct node *node)
@@ -232,7 +238,7 @@ void node_wait_for_batch(struct node *node, struct client *client, const struct 
         waiting->size = node_take_large(node);
     } else {
         node_reserve_batch(waiting, size);
-        waiting->size += kv_command_encode(command, waiting->bytes + waiting->size);
+        waiting->size += encode_command(command, waiting->bytes + waiting->size, &node->steps);
     }
     op.is_write = true;
     op_list_push(&waiting->ops, &op, NULL);
@@ -248,7 +254,7 @@ void node_add_own(struct node *node, const struct kv_command *command, const str
     node_group_add_taker(node);
     node_count_command(waiting, size, cost);
     node_reserve_batch(waiting, size);
-    waiting->size += kv_command_encode(command, waiting->bytes + waiting->size);
+    waiting->size += encode_command(command, waiting->bytes + waiting->size, &node->steps);
     op_list_push(&waiting->ops, &op, NULL);
 }
 
@@ -261,12 +267,13 @@ static struct op make_read(struct node *node, struct client *client, const struc
     return op;
 }
 
-static void push_read(struct op_list *list, const struct op *op, const struct request *request)
+static void push_read(struct node *node, struct op_list *list, const struct op *op,
+                      const struct request *request)
 {
     uint8_t *asked = op_list_add(list, op);
 
     if (op->asked_size > 0)
-        kv_call_encode(&request->call, asked);
+        encode_call(&request->call, asked, &node->steps);
 }
 
 void node_push_read(struct node *node, struct op_list *list, struct client *client,
@@ -274,7 +281,7 @@ void node_push_read(struct node *node, struct op_list *list, struct client *clie
 {
     struct op op = make_read(node, client, request);
 
-    push_read(list, &op, request);
+    push_read(node, list, &op, request);
 }
 
 void node_refuse_read(struct node *node, const struct op *op, const char *why)
@@ -300,7 +307,7 @@ void node_wait_for_round(struct node *node, struct client *client, const struct 
     struct op op = make_read(node, client, request);
 
     op.after = awaited_batch(waiting, last_write);
-    push_read(rides ? &waiting->ops : &node_collecting_round(waiting)->ops, &op, request);
+    push_read(node, rides ? &waiting->ops : &node_collecting_round(waiting)->ops, &op, request);
 }
 
 /* What all writes under way may leave: those that wait, and those in the log. */
@@ -405,17 +412,25 @@ void node_propose_batch(struct node *node)
 
     node->counters.batches++;
     node->counters.commands += waiting->commands;
+    const bool gives_bytes = !node->large.is_taken && waiting->size > BATCH_BYTES_KEPT;
+    if (gives_bytes)
+        resize_batch(waiting, waiting->size);
+    waiting->proposed = node->large.is_taken ? node->large.shared
+                        : gives_bytes        ? waiting->shared
+                                             : NULL;
     uint8_t *bytes = node->large.is_taken ? node->large.shared->bytes : waiting->bytes;
     uint64_t index = node_propose(node, ENTRY_COMMANDS, bytes, waiting->size, waiting->commands);
     node->entry_ms = 0;
     assert(node->phase == NODE_FAILED || index == batch->index);
     (void)index;
+    waiting->proposed = NULL;
 
     empty_turns_batch(waiting);
     if (node->large.is_taken)
         node_drop_large(node);
     if (waiting->capacity > BATCH_BYTES_KEPT) {
-        free(waiting->bytes);
+        shared_drop(waiting->shared);
+        waiting->shared = NULL;
         waiting->bytes = NULL;
         waiting->capacity = 0;
     }
@@ -638,5 +653,5 @@ void node_waiting_release(struct node_waiting *waiting)
     }
     for (int i = 0; i < NODE_ROUNDS_MAX; i++)
         op_list_release(&waiting->rounds[i].ops);
-    free(waiting->bytes);
+    shared_drop(waiting->shared);
 }

@@ -50,6 +50,8 @@ struct node_waiting {
     /* The turn's batch: room for a header, then commands. */
     uint8_t *bytes;
     size_t size, capacity;
+    struct shared *shared;   /* holds `bytes` */
+    struct shared *proposed; /* while a batch is proposed that the log may keep without a copy */
     uint32_t commands;
     uint64_t grown, moved; /* upper bounds for its calls: added to the store; copied or read */
     uint64_t given, added; /* see struct kv_pending */

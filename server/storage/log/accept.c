@@ -131,7 +131,7 @@ static const struct storage_snapshot *snapshot_before(const struct scan *scan,
 {
     for (uint32_t i = 0; i < scan->snapshots->count; i++) {
         const struct storage_snapshot *snapshot = &scan->snapshots->items[i];
-        if (snapshot->index == entry->index - 1 && entry_follows(entry, snapshot->chain))
+        if (snapshot->index == entry->index - 1 && entry_follows(entry, snapshot->chain, NULL))
             return snapshot;
     }
     return NULL;
@@ -157,7 +157,7 @@ static int take_entry(struct scan *scan, const struct entry *entry)
     uint64_t before = entry->index - 1;
     if (entry->term < term_at(scan, before))
         return scan_refuse(scan, FAULT_ENTRY_TERM, entry->term, term_at(scan, before));
-    if (!entry_follows(entry, storage_chain(scan->storage, before)))
+    if (!entry_follows(entry, storage_chain(scan->storage, before), NULL))
         return scan_refuse(scan, FAULT_ENTRY_CHAIN, entry->index, before);
 
     int code = add_run(scan, entry->term, entry->index);
@@ -195,7 +195,7 @@ static int accept_entry(struct scan *scan, const uint8_t *content, uint32_t size
 {
     const struct positions *positions = &scan->storage->positions;
     struct entry entry;
-    switch (entry_parse(content, size, &entry)) {
+    switch (entry_parse(content, size, &entry, NULL)) {
     case ENTRY_GOOD:
         break;
     case ENTRY_BAD_VERSION:

@@ -34,9 +34,9 @@ int log_fail(struct storage *storage, int code)
 
 /* Whether most of the record is written in advance, in slices. The loop must not wait for the disk,
  * and writing megabytes would take long. */
-static bool is_sliced(const struct storage *storage, const struct log_staged *staged)
+static bool is_sliced(const struct log_staged *staged)
 {
-    return staged->frame.content_size > LOG_SLICE_BYTES && !flush_is_inline(&storage->flush);
+    return staged->frame.content_size > LOG_SLICE_BYTES;
 }
 
 /* The number of content bytes in a record's first block. */
@@ -76,6 +76,16 @@ static int write_slice(struct storage *storage, const struct log_staged *staged)
     return code;
 }
 
+/* Where flushes block, all slices are written in one turn, and each is flushed: the node can breathe
+ * between short flushes, but not within a long one. */
+static int flush_slice(struct storage *storage, const struct log_staged *staged)
+{
+    const int code = os_fdatasync(storage->os, storage->segments.items[staged->slot].fd);
+
+    steps_add_bytes(&storage->steps, LOG_SLICE_BYTES);
+    return code < 0 ? log_fail(storage, code) : 0;
+}
+
 /* Writes `count` staged records, all of one segment. Of a sliced record, only the first block is
  * left to write. */
 static int write_run(struct storage *storage, const struct log_staged *run, uint32_t count)
@@ -93,7 +103,7 @@ static int write_run(struct storage *storage, const struct log_staged *run, uint
         format_frame_encode(&frame, segment->salt, frames[i]);
         parts[part_count++] = part_of(frames[i], FORMAT_FRAME_SIZE);
         const uint8_t *content = run[i].content == NULL ? run[i].small : run[i].content;
-        if (is_sliced(storage, &run[i])) {
+        if (is_sliced(&run[i])) {
             parts[part_count++] = part_of(content, FIRST_BYTES);
         } else {
             parts[part_count++] = part_of(content, frame.content_size);
@@ -127,10 +137,10 @@ static uint32_t run_length(const struct storage *storage, uint32_t first)
 {
     const struct log_staged *run = &storage->staged[first];
     uint32_t count = 1, left = storage->staged_count - first;
-    if (is_sliced(storage, run))
+    if (is_sliced(run))
         return 1;
     while (count < left && count < LOG_STAGE_RECORDS && run[count].slot == run->slot &&
-           !is_sliced(storage, &run[count]))
+           !is_sliced(&run[count]))
         count++;
     return count;
 }
@@ -141,9 +151,12 @@ int log_write_staged(struct storage *storage)
     int code = storage->code;
     while (first < storage->staged_count && code == 0) {
         const struct log_staged *run = &storage->staged[first];
-        if (is_sliced(storage, run) && FIRST_BYTES + storage->sliced < run->frame.content_size) {
+        if (is_sliced(run) && FIRST_BYTES + storage->sliced < run->frame.content_size) {
             code = write_slice(storage, run);
-            break;
+            if (code < 0 || !flush_is_inline(&storage->flush))
+                break;
+            code = flush_slice(storage, run);
+            continue;
         }
         uint32_t count = run_length(storage, first);
         code = write_run(storage, run, count);
@@ -309,7 +322,8 @@ bool storage_room(struct storage *storage, size_t size, bool reserved)
     if (!takes_records(storage, reserved))
         return false;
     while (storage->code == 0 && !is_ready(storage, bytes, reserved ? 0 : STORAGE_RESERVE_BYTES))
-        if (prepare_is_short(storage, bytes) || prepare_now(storage, bytes) < 0)
+        if (prepare_is_short(storage, bytes) || prepare_is_futile(storage, bytes) ||
+            prepare_now(storage, bytes) < 0)
             return false;
     return storage->code == 0;
 }

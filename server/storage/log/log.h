@@ -128,6 +128,7 @@ struct reader {
 
 struct storage {
     struct os *os;
+    struct steps steps;
     char path[SEGMENT_PATH_MAX];     /* <path>/<node> */
     char log_path[SEGMENT_PATH_MAX]; /* <path>/<node>/log */
     uint32_t node;
@@ -276,6 +277,9 @@ void prepare_release(struct storage *storage); /* leaves the temporary file for 
 int prepare_now(struct storage *storage, uint64_t bytes);
 /* Whether the last attempt lacked space, and one for records of `bytes` would need as much. */
 bool prepare_is_short(const struct storage *storage, uint64_t bytes);
+/* Whether so many bytes need a larger segment than usual, and the disk has no space for it. To try would
+ * take all that is left. */
+bool prepare_is_futile(const struct storage *storage, uint64_t bytes);
 /* Takes the result of a flush. False: the flush was not of a segment in preparation. */
 bool prepare_on_flush(struct storage *storage, const struct os_flush *done);
 /* Frees the space of prepared segments for records, down to the one after slot `last_needed`.
@@ -316,6 +320,8 @@ void reader_init(struct reader *reader);
 /* Keeps a descriptor in reserve, opened on the lock file, for when no more are available. 0 or
  * -errno. */
 int reader_hold_spare(struct storage *storage);
+/* Frees the memory that a large entry has needed. */
+void reader_let_go(struct reader *reader);
 void reader_release(struct reader *reader, struct os *os);
 /* Closes the segment's file, which is about to be removed. */
 void reader_forget(struct storage *storage, uint64_t number);

@@ -92,6 +92,13 @@ bool prepare_is_short(const struct storage *storage, uint64_t bytes)
     return storage->prepare.shortage < 0 && size_for(storage, bytes) >= wanted_size(storage);
 }
 
+bool prepare_is_futile(const struct storage *storage, uint64_t bytes)
+{
+    const uint64_t size = size_for(storage, bytes);
+
+    return size > storage->segment_bytes && !os_has_space(storage->os, storage->log_path, size);
+}
+
 static struct format_segment next_segment(struct storage *storage)
 {
     const struct segment_list *segments = &storage->segments;
@@ -342,8 +349,10 @@ static int write_rest(struct storage *storage)
         else if (code == -EOPNOTSUPP)
             code = 0;
     }
-    while (code == 0 && prepare->written < prepare->segment.size)
+    while (code == 0 && prepare->written < prepare->segment.size) {
+        steps_add_bytes(&storage->steps, PREPARE_PIECE_BYTES_MAX);
         code = write_piece(storage, PREPARE_PIECE_BYTES_MAX);
+    }
     return code;
 }
 

@@ -14,6 +14,7 @@
 #include "server/storage/log/log.h"
 
 #define READER_AHEAD_BYTES (512 * 1024)
+#define READER_BYTES_KEPT (4u << 20)
 
 void reader_init(struct reader *reader)
 {
@@ -30,6 +31,16 @@ void reader_release(struct reader *reader, struct os *os)
     free(reader->bytes);
     free(reader->gathered);
     reader_init(reader);
+}
+
+void reader_let_go(struct reader *reader)
+{
+    if (reader->capacity <= READER_BYTES_KEPT)
+        return;
+    free(reader->bytes);
+    reader->bytes = NULL;
+    reader->capacity = 0;
+    reader->from = reader->to = 0;
 }
 
 void reader_forget(struct storage *storage, uint64_t number)
@@ -101,6 +112,24 @@ static int descriptor_of(struct storage *storage, const struct segment *segment)
     return fd;
 }
 
+/* Fills the reader like segment_read(). */
+static ptrdiff_t read_in_steps(struct storage *storage, int fd, size_t size, uint64_t offset)
+{
+    size_t done = 0;
+
+    while (done < size) {
+        const size_t piece = steps_piece(&storage->steps, size - done);
+        const ptrdiff_t count =
+            segment_read(storage->os, fd, storage->reader.bytes + done, piece, offset + done);
+        if (count < 0)
+            return count;
+        done += (size_t)count;
+        if ((size_t)count < piece)
+            break;
+    }
+    return (ptrdiff_t)done;
+}
+
 /* Reads [position, position + size) into the reader, with read-ahead up to `ahead` bytes in
  * total. */
 static int fetch(struct storage *storage, const struct segment *segment, uint64_t position,
@@ -126,8 +155,8 @@ static int fetch(struct storage *storage, const struct segment *segment, uint64_
     int fd = descriptor_of(storage, segment);
     if (fd < 0)
         return fd;
-    ptrdiff_t count = segment_read(storage->os, fd, reader->bytes, (size_t)(end - position),
-                                   position - segment->start);
+    ptrdiff_t count =
+        read_in_steps(storage, fd, (size_t)(end - position), position - segment->start);
     if (count < 0)
         return (int)count;
     if ((uint64_t)count < size)
@@ -137,8 +166,8 @@ static int fetch(struct storage *storage, const struct segment *segment, uint64_
     return 0;
 }
 
-static bool is_the_entry(const struct storage *storage, const struct segment *segment,
-                         uint64_t index, const uint8_t *bytes, struct entry *entry)
+static bool is_the_entry(struct storage *storage, const struct segment *segment, uint64_t index,
+                         const uint8_t *bytes, struct entry *entry)
 {
     const struct position_item *item = positions_get(&storage->positions, index);
     struct format_frame frame;
@@ -147,7 +176,7 @@ static bool is_the_entry(const struct storage *storage, const struct segment *se
     if (format_frame_decode(bytes, segment->salt, item->position, &frame) != FORMAT_PLACE_FRAME ||
         frame.type != FORMAT_ENTRY || frame.content_size != size)
         return false;
-    if (entry_parse(bytes + FORMAT_FRAME_SIZE, size, &parsed) != ENTRY_GOOD ||
+    if (entry_parse(bytes + FORMAT_FRAME_SIZE, size, &parsed, &storage->steps) != ENTRY_GOOD ||
         parsed.size != size || parsed.index != index || parsed.chain != item->chain)
         return false;
     *entry = parsed;
@@ -203,7 +232,7 @@ int storage_entry(struct storage *storage, uint64_t index, struct entry *entry, 
         return read_entry(storage, index, entry, error);
     if (is_staged(storage, index))
         entry_read(bytes, entry);
-    else if (entry_parse(bytes, storage_size(storage, index), entry) != ENTRY_GOOD)
+    else if (entry_parse(bytes, storage_size(storage, index), entry, &storage->steps) != ENTRY_GOOD)
         return error_set(error, -EBADMSG, "entry %" PRIu64 " has changed in this process's memory",
                          index);
     entry->shared = shared;

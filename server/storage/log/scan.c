@@ -157,7 +157,7 @@ static bool content_fits(const struct format_frame *frame, const uint8_t *conten
         entry_claimed_size(content, frame->content_size) != frame->content_size)
         return false;
     struct entry entry;
-    enum entry_fault fault = entry_parse(content, frame->content_size, &entry);
+    enum entry_fault fault = entry_parse(content, frame->content_size, &entry, NULL);
     return fault != ENTRY_BAD_SUM && fault != ENTRY_CUT;
 }
 

@@ -213,7 +213,7 @@ static void read_error(const struct element *element, struct text_reply *reply)
         { "OOM ", TEXT_REPLY_NO_SPACE },
         { "EXECABORT ", TEXT_REPLY_REFUSED },
         { "ERR max number of clients", TEXT_REPLY_BUSY },
-        { "ERR the answer may be longer than OutputBytes", TEXT_REPLY_TOO_LARGE },
+        { "ERR the answer may be longer than half of", TEXT_REPLY_TOO_LARGE },
         { "ERR the answer is too long",
           TEXT_REPLY_TOO_LARGE }, /* a program's, which has not written */
         { "ERR the script's answer is too long", TEXT_REPLY_TIMEOUT }, /* it may have written */

@@ -123,7 +123,7 @@ static void apply_entry(struct oracle *oracle, const struct known *known)
 {
     struct entry entry;
 
-    if (known->bytes == NULL || entry_parse(known->bytes, known->size, &entry) != ENTRY_GOOD)
+    if (known->bytes == NULL || entry_parse(known->bytes, known->size, &entry, NULL) != ENTRY_GOOD)
         trace_fail(oracle->options.trace, "S8", "entry " POS " commits, and nobody has its bytes",
                    known->term, known->index);
     if (entry.kind == ENTRY_GENESIS)

@@ -197,7 +197,7 @@ bool members_know_cluster(const struct mirror *log)
 
     for (uint64_t index = 2; index <= log->last && entry.kind == ENTRY_NOOP; index++) {
         const struct known *known = mirror_at(log, index);
-        (void)entry_parse(known->bytes, known->size, &entry);
+        (void)entry_parse(known->bytes, known->size, &entry, NULL);
     }
     return entry.kind != ENTRY_NOOP;
 }

@@ -64,11 +64,11 @@ static void take_bytes(struct oracle *oracle, int slot, struct known *known,
 {
     struct entry parsed;
     uint64_t chain = previous == NULL ? 0 : previous->chain;
-    bool is_good = entry_parse(entry->bytes, entry->size, &parsed) == ENTRY_GOOD &&
+    bool is_good = entry_parse(entry->bytes, entry->size, &parsed, NULL) == ENTRY_GOOD &&
                    parsed.size == entry->size && parsed.index == entry->index &&
                    parsed.term == entry->term && parsed.chain == entry->chain;
 
-    if (!is_good || !entry_follows(entry, chain))
+    if (!is_good || !entry_follows(entry, chain, NULL))
         trace_fail(oracle->options.trace, "S6", "node %d keeps an entry " POS " that %s", slot,
                    entry->term, entry->index,
                    is_good ? "does not continue its log" : "is not whole");

@@ -73,7 +73,7 @@ static void keep(struct rig *rig, int slot, const struct entry *entry)
     struct node *node = &rig->nodes[slot];
     struct kept_entry *place = &node->log[entry->index];
     memcpy(place->bytes, entry->bytes, entry->size);
-    ck_assert_int_eq(entry_parse(place->bytes, entry->size, &place->entry), ENTRY_GOOD);
+    ck_assert_int_eq(entry_parse(place->bytes, entry->size, &place->entry, NULL), ENTRY_GOOD);
     node->last = entry->index;
     if (node->untold > entry->index)
         node->untold = entry->index;
@@ -90,7 +90,7 @@ static void seal(struct rig *rig, int slot, enum entry_kind kind, uint8_t *bytes
                            .index = node->raft.last_index,
                            .clock_ms = rig->clock_ms,
                            .count = count };
-    entry_seal(bytes, chain_at(node, entry.index - 1), &entry);
+    entry_seal(bytes, chain_at(node, entry.index - 1), &entry, NULL);
     keep(rig, slot, &entry);
 }
 
@@ -151,7 +151,7 @@ static void step(struct rig *rig, int slot, struct raft_event *event,
         for (uint64_t index = effects.first; index <= effects.last; index++) {
             struct entry entry;
             const uint8_t *bytes = entries[effects.skip + (index - effects.first)].bytes;
-            ck_assert_int_eq(entry_parse(bytes, BYTES_MAX, &entry), ENTRY_GOOD);
+            ck_assert_int_eq(entry_parse(bytes, BYTES_MAX, &entry, NULL), ENTRY_GOOD);
             keep(rig, slot, &entry);
         }
     for (int i = 0; i < effects.message_count; i++)
@@ -518,7 +518,7 @@ static void crash_and_start(struct rig *rig, const struct kept_entry *second, ui
     crash(rig, 0);
     rig->nodes[0].log[2] = *second;
     struct kept_entry *place = &rig->nodes[0].log[2];
-    ck_assert_int_eq(entry_parse(place->bytes, BYTES_MAX, &place->entry), ENTRY_GOOD);
+    ck_assert_int_eq(entry_parse(place->bytes, BYTES_MAX, &place->entry, NULL), ENTRY_GOOD);
     start(rig, 0, false, last, rig->nodes[0].raft.term, rig->nodes[0].raft.voted_for);
 }
 
@@ -545,7 +545,7 @@ static void an_entry_from_nowhere(void)
     crash(rig, 1);
     struct kept_entry *place = &rig->nodes[1].log[3];
     struct entry entry = { .size = ENTRY_HEADER_SIZE, .kind = ENTRY_NOOP, .term = 1, .index = 3 };
-    entry_seal(place->bytes, chain_at(&rig->nodes[1], 2), &entry);
+    entry_seal(place->bytes, chain_at(&rig->nodes[1], 2), &entry, NULL);
     place->entry = entry;
     start(rig, 1, false, 3, 1, 1);
 }
@@ -620,7 +620,7 @@ static void an_entry_that_does_not_continue(void)
     uint8_t bytes[BYTES_MAX];
     step(rig, 0, &(struct raft_event){ .type = RAFT_PROPOSE }, NULL);
     struct entry entry = { .size = ENTRY_HEADER_SIZE, .kind = ENTRY_CLOCK, .term = 1, .index = 2 };
-    entry_seal(bytes, 4711, &entry);
+    entry_seal(bytes, 4711, &entry, NULL);
     oracle_appended(rig->oracle, 0, &entry);
 }
 

@@ -96,7 +96,7 @@ static bool content_fits(const struct format_frame *frame, const uint8_t *conten
     case FORMAT_ENTRY:
         return frame->content_size >= ENTRY_HEADER_SIZE &&
                load_u32(content) == frame->content_sum &&
-               entry_parse(content, frame->content_size, entry) == ENTRY_GOOD &&
+               entry_parse(content, frame->content_size, entry, NULL) == ENTRY_GOOD &&
                entry->size == frame->content_size;
     case FORMAT_VOTE:
         return frame->content_size == FORMAT_VOTE_SIZE &&

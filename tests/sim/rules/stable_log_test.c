@@ -140,7 +140,7 @@ static void put_entry(struct rig *rig, uint64_t block, uint64_t term, uint64_t i
                            .index = index,
                            .clock_ms = 5,
                            .count = 1 };
-    entry_seal(content, rig->chain, &entry);
+    entry_seal(content, rig->chain, &entry, NULL);
     rig->chain = entry.chain;
     put_record(rig, block, FORMAT_ENTRY, content, size, load_u32(content));
 }

@@ -1,0 +1,41 @@
+/* The encoders of kv/call.h and kv/command.h for requests of any size: they count their steps
+ * (base/steps.h). `steps` may be NULL. */
+#pragma once
+
+#include "kv/call.h"
+#include "kv/command.h"
+#include "server/base/steps.h"
+
+/* Less is copied in a few microseconds, and the budget of a turn limits how often. */
+#define ENCODE_SHORT_BYTES 16384u
+
+void encode_long_call(const struct kv_call *call, uint8_t *bytes, struct steps *steps);
+
+static inline void encode_call(const struct kv_call *call, uint8_t *bytes, struct steps *steps)
+{
+    if (call->arguments_size <= ENCODE_SHORT_BYTES)
+        kv_call_encode(call, bytes);
+    else
+        encode_long_call(call, bytes, steps);
+}
+
+/* The call as an argument of another one. */
+static inline void encode_inner_call(const struct kv_call *call, uint8_t *bytes,
+                                     struct steps *steps)
+{
+    bytes_store(bytes, 4, kv_call_size(call));
+    encode_call(call, bytes + 4, steps);
+}
+
+/* These return the size. */
+size_t encode_argument(const struct kv_argument *argument, uint8_t *bytes, struct steps *steps);
+
+static inline size_t encode_command(const struct kv_command *command, uint8_t *bytes,
+                                    struct steps *steps)
+{
+    if (command->call == NULL || command->value_size <= ENCODE_SHORT_BYTES)
+        return kv_command_encode(command, bytes);
+    const size_t front = kv_command_encode_front(command, bytes);
+    encode_long_call(command->call, bytes + front, steps);
+    return front + command->value_size;
+}
