@@ -192,132 +192,21 @@ const char *scripts_lack(void)
 }
 
 #ifdef SCRIPT_HAS_CJSON
-#define DEPTH_MAX 1000
-#define ENCODED_BYTES_MAX (32u << 20)
-#define NUMBER_SIZE 16 /* also stands for the work */
-
-/* Measures the result of cjson.encode() in advance. Tables that contain each other many times, and
- * arrays with holes, can make an endless text, and cjson allocates its memory outside our limit. */
-struct measured {
-    lua_State *lua;
-    size_t size;
-    lua_Number sparse_ratio, sparse_safe; /* settings: which tables with holes are not arrays */
-};
-
-static void add_size(struct measured *measured, size_t more)
-{
-    measured->size += more;
-    if (measured->size > ENCODED_BYTES_MAX)
-        script_end(measured->lua,
-                   "ERR cjson.encode() would make too long a text: the limit is 32 MiB");
-}
-
-static size_t quoted_size(unsigned char byte)
-{
-    if (!iscntrl(byte))
-        return byte == '"' || byte == '\\' || byte == '/' ? 2 : 1;
-    return byte >= '\b' && byte <= '\r' && byte != '\v' ? 2 : 6; /* \u001f */
-}
-
-/* Adds the size of the text on top of the stack. */
-static void add_text(struct measured *measured)
-{
-    size_t size, quoted = 2;
-    const char *text = lua_tolstring(measured->lua, -1, &size);
-
-    for (size_t i = 0; i < size; i++) {
-        if (i % SCRIPT_PART_SIZE == 0)
-            count_part(measured->lua, size - i);
-        quoted += quoted_size((unsigned char)text[i]);
-    }
-    add_size(measured, quoted);
-}
-
-/* Each hole becomes a null. `last` is the highest index, `count` the number of fields. */
-static void add_holes(struct measured *measured, lua_Number last, lua_Number count)
-{
-    bool is_sparse = measured->sparse_ratio > 0 && last > count * measured->sparse_ratio &&
-                     last > measured->sparse_safe;
-
-    if (last > count && last <= INT32_MAX && !is_sparse)
-        add_size(measured, 5 * (size_t)(last - count));
-}
-
-/* Measures the value on top of the stack. */
-static void measure(struct measured *measured, int depth)
-{
-    lua_State *lua = measured->lua;
-    lua_Number last = 0, count = 0;
-
-    script_count_value(lua);
-    if (lua_type(lua, -1) == LUA_TSTRING)
-        add_text(measured);
-    else
-        add_size(measured, lua_type(lua, -1) == LUA_TNUMBER ? NUMBER_SIZE : 2);
-    if (!lua_istable(lua, -1))
-        return;
-    if (depth == DEPTH_MAX)
-        luaL_error(lua, "Cannot serialise, excessive nesting (%d)", depth + 1);
-    luaL_checkstack(lua, 3, "tables are nested too deeply");
-    lua_pushnil(lua);
-    while (lua_next(lua, -2) != 0) {
-        measure(measured, depth + 1);
-        lua_pop(lua, 1);
-        count++;
-        if (lua_type(lua, -1) == LUA_TSTRING)
-            add_text(measured);
-        else if (lua_type(lua, -1) == LUA_TNUMBER && lua_tonumber(lua, -1) > last)
-            last = lua_tonumber(lua, -1);
-    }
-    add_holes(measured, last, count);
-}
-
-/* The value is processed twice: here to measure it, and by cjson, where the work can be neither
- * counted nor interrupted. So the second pass is counted before it begins. Upvalues: cjson's
- * function, and its encode_sparse_array. */
-static int safe_encode(lua_State *lua)
-{
-    const struct script_budget *budget = script_of(lua)->script->budget;
-    struct measured measured = { .lua = lua };
-
-    luaL_argcheck(lua, lua_gettop(lua) == 1, 1, "expected 1 argument");
-    lua_pushvalue(lua, lua_upvalueindex(2));
-    lua_call(lua, 0, 3);
-    measured.sparse_ratio = lua_tonumber(lua, 3);
-    measured.sparse_safe = lua_tonumber(lua, 4);
-    lua_settop(lua, 1);
-    uint64_t before = budget->steps;
-    measure(&measured, 0);
-    script_count(lua, budget->steps - before);
-    lua_pushvalue(lua, lua_upvalueindex(1));
-    lua_insert(lua, 1);
-    lua_call(lua, 1, 1);
-    return 1;
-}
-
-/* cjson.encode_keep_buffer(): always true, since a buffer that is not kept would leak if Lua runs
- * out of memory. */
-static int keep_buffer(lua_State *lua)
-{
-    lua_pushboolean(lua, true);
-    return 1;
-}
-
 /* Replaces the function on top of the stack, which makes a cjson, with a new cjson that has its own
  * settings. */
 static void make_cjson(lua_State *lua)
 {
     lua_call(lua, 0, 1);
-    lua_getfield(lua, -1, "encode");
-    lua_getfield(lua, -2, "encode_sparse_array");
-    lua_pushcclosure(lua, safe_encode, 2);
+    lua_getfield(lua, -1, "encode_sparse_array");
+    lua_getfield(lua, -2, "encode_max_depth");
+    lua_getfield(lua, -3, "encode_number_precision");
+    lua_getfield(lua, -4, "encode_invalid_numbers");
+    lua_pushcclosure(lua, script_encode_json, 4);
     lua_setfield(lua, -2, "encode");
     lua_getfield(lua, -1, "decode_max_depth");
     lua_getfield(lua, -2, "decode_invalid_numbers");
     lua_pushcclosure(lua, script_decode_json, 2);
     lua_setfield(lua, -2, "decode");
-    lua_pushcfunction(lua, keep_buffer);
-    lua_setfield(lua, -2, "encode_keep_buffer");
     lua_pushnil(lua);
     lua_setfield(lua, -2, "new");
 }

@@ -118,6 +118,17 @@ static bool touch(struct scripts *scripts, uint8_t *bytes, size_t size)
     return true;
 }
 
+/* Lua gets no memory: either it has reached the memory limit, or the script had reached another
+ * limit before. */
+static const char *limit_of(struct scripts *scripts)
+{
+    struct script_budget *budget = scripts->script->budget;
+
+    if (budget->reached == NULL)
+        budget->reached = script_out_of_memory;
+    return budget->reached;
+}
+
 static void *allocate(void *context, void *block, size_t old_size, size_t size)
 {
     struct scripts *scripts = context;
@@ -130,10 +141,12 @@ static void *allocate(void *context, void *block, size_t old_size, size_t size)
         return NULL;
     }
     bool is_running = scripts->script != NULL, grows = size > old_size;
-    if (is_running && grows &&
-        (scripts->bytes + (size - old_size) > scripts->memory_max ||
-         !spend(scripts, script_steps_to_find(size) + old_size / SCRIPT_BYTES_A_STEP)))
-        return NULL;
+    if (is_running && grows) {
+        if (scripts->bytes + (size - old_size) > scripts->memory_max)
+            (void)limit_of(scripts);
+        if (!spend(scripts, script_steps_to_find(size) + old_size / SCRIPT_BYTES_A_STEP))
+            return NULL;
+    }
     void *memory = realloc(block, size);
     if (memory == NULL)
         return grows ? NULL : block; /* Lua requires that shrinking never fails */
@@ -290,17 +303,6 @@ static bool push_function(lua_State *lua, const struct script *script)
 }
 
 /* -- Running ----------------------------------------------------------------------------------- */
-
-/* Lua got no memory: either it has reached the memory limit, or the script had reached another
- * limit before. */
-static const char *limit_of(struct scripts *scripts)
-{
-    struct script_budget *budget = scripts->script->budget;
-
-    if (budget->reached == NULL)
-        budget->reached = script_out_of_memory;
-    return budget->reached;
-}
 
 static int run(lua_State *lua)
 {

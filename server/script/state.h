@@ -1,6 +1,6 @@
 /* The inside of the interpreter, shared by its files: run.c (runs and their limits), redis.c
  * (redis.call and answers), first_line.c (`#!lua`), library.c (other names of a script), pattern.c
- * (string.find and similar), json.c (cjson.decode), bit.c, msgpack.c and struct.c (libraries of these
+ * (string.find and similar), json.c and json_encode.c (cjson), bit.c, msgpack.c and struct.c (libraries of these
  * names). Private to server/script/.
  *
  * Errors of Lua are jumps. So a function must not own memory while it calls Lua: the memory must
@@ -81,6 +81,9 @@ struct first_line script_first_line(const char *source, size_t size);
 
 /* json.c: cjson.decode. Upvalues: cjson's functions decode_max_depth and decode_invalid_numbers. */
 int script_decode_json(lua_State *lua);
+/* json_encode.c: cjson.encode. Upvalues: cjson's functions encode_sparse_array, encode_max_depth,
+ * encode_number_precision and encode_invalid_numbers. */
+int script_encode_json(lua_State *lua);
 
 /* bit.c, msgpack.c, struct.c */
 extern const luaL_Reg script_bit_functions[];

@@ -245,6 +245,41 @@ START_TEST(json_is_read_as_cjson_reads_it)
     ask_both(json, arguments, CASES);
 }
 END_TEST
+
+/* Tables that are built in the same order are walked in the same order. */
+static const char values[] =
+    "local seed = tonumber(ARGV[1])\n"
+    "local function any(n) seed = seed * 16807 % 2147483647 return seed % n + 1 end\n"
+    "local bytes = '' for i = 0, 255 do bytes = bytes .. string.char(i) end\n"
+    "local plain = {0, -1, 2 / 3, 1e15, -1e-300, 1 / 0, -1 / 0, 0 / 0, true, false, cjson.null, "
+    "'', 'a/b', bytes,\n"
+    "               bytes:rep(9), 123456789, 'x', 7, 8, type}\n"
+    "local keys = {1, 2, 3, 5, 11, 30, 0, -1, 1.5, '1', 'k', '\\n', true}\n"
+    "local function value(depth)\n"
+    "  if depth == 0 or any(3) == 1 then return plain[any(#plain)] end\n"
+    "  local t, kind = {}, any(3)\n"
+    "  for i = 1, any(4) - 1 do t[kind == 1 and i or keys[any(kind == 2 and 6 or #keys)]] = "
+    "value(depth - 1) end\n"
+    "  return t\n"
+    "end\n"
+    "local told = {}\n"
+    "for i = 1, 500 do\n"
+    "  cjson.encode_invalid_numbers(({true, false, 'null'})[any(3)])\n"
+    "  cjson.encode_sparse_array(any(2) == 1, any(4) - 1, any(12) - 1)\n"
+    "  cjson.encode_max_depth(any(6))\n"
+    "  cjson.encode_number_precision(any(14))\n"
+    "  told[i] = select(2, pcall(cjson.encode, value(4)))\n"
+    "end\n"
+    "return table.concat(told, '\\n')\n";
+
+START_TEST(json_is_written_as_cjson_writes_it)
+{
+    char seed[12];
+    const int size = snprintf(seed, sizeof seed, "%d", _i + 1);
+
+    ask_both(values, &(struct kv_argument){ (const uint8_t *)seed, (uint32_t)size }, 1);
+}
+END_TEST
 #endif
 
 int main(void)
@@ -254,6 +289,7 @@ int main(void)
     tcase_add_loop_test(tc, patterns_fit_what_they_fit_in_lua, 0, (int)(50 / test_stride()) + 1);
 #ifdef SCRIPT_HAS_CJSON
     tcase_add_loop_test(tc, json_is_read_as_cjson_reads_it, 0, (int)(20 / test_stride()) + 1);
+    tcase_add_loop_test(tc, json_is_written_as_cjson_writes_it, 0, (int)(20 / test_stride()) + 1);
 #endif
 
     Suite *suite = suite_create("script_library");

@@ -343,32 +343,6 @@ START_TEST(the_clock_is_looked_at_within_long_calls)
 }
 END_TEST
 
-/* Of a script that has a table of 100,000 values, and does this with it. */
-static uint64_t steps_of(const char *work)
-{
-    struct host host;
-    struct told told = { 0 };
-    char source[200];
-
-    host_start(&host);
-    host.budget.now_ns = set_ns;
-    snprintf(source, sizeof source, "local t = {} for i = 1, 1e5 do t[i] = i end %s return 1",
-             work);
-    answer_of(&host, source, &told);
-    ck_assert_str_eq(told.text, "1");
-    scripts_free(host.scripts);
-    return host.budget.steps;
-}
-
-/* 10 steps a value, as for whatever goes through one: to measure it, and to make the text. */
-START_TEST(encode_counts_both_times_that_it_goes_through_a_value)
-{
-    uint64_t taken = steps_of("cjson.encode(t)") - steps_of("");
-
-    ck_assert_msg(taken >= 2000000, "%ju steps", (uintmax_t)taken);
-}
-END_TEST
-
 START_TEST(the_clock_is_looked_at_while_a_source_is_read)
 {
     struct host host;
@@ -396,8 +370,8 @@ static const struct {
     { "pcall(string.rep, 'x', 1e9)", "!ERR the script needs too much memory: the limit is 1 GiB" },
     { "return ('x'):rep(2e6)",
       "!ERR the script's answer is too long: the limit is half of OutputBytes, at most 64 MiB" },
-    { "pcall(cjson.encode, ('\\1'):rep(6e6))", "!ERR cjson.encode() would make too long a text: "
-                                               "the limit is 32 MiB" },
+    { "pcall(cjson.encode, ('\\1'):rep(6e6))",
+      "!ERR the script needs too much memory: the limit is 1 GiB" },
 };
 
 START_TEST(a_limit_ends_the_script_and_is_named)
@@ -668,7 +642,6 @@ int main(void)
     tcase_add_loop_test(tc, no_script_keeps_the_node, 0, sizeof endless / sizeof endless[0]);
     tcase_add_loop_test(tc, the_clock_is_looked_at_within_long_calls, 0,
                         sizeof patient / sizeof patient[0]);
-    tcase_add_test(tc, encode_counts_both_times_that_it_goes_through_a_value);
     tcase_add_test(tc, the_clock_is_looked_at_while_a_source_is_read);
     tcase_add_loop_test(tc, a_limit_ends_the_script_and_is_named, 0,
                         sizeof limits / sizeof limits[0]);
