@@ -11,26 +11,24 @@
 #define TTL_NEVER (-1)
 #define TTL_NO_KEY (-2)
 
-enum way { BY_ONE_PAGE, BY_PAGES, AT_ONCE };
-static const enum way attempts[] = { BY_ONE_PAGE, BY_PAGES, AT_ONCE, BY_PAGES, AT_ONCE, BY_PAGES };
+enum way { BY_ONE_PAGE, FROZEN, WATCHED };
+static const enum way attempts[] = {
+    BY_ONE_PAGE, FROZEN, WATCHED, FROZEN, WATCHED, FROZEN, WATCHED
+};
 #define ATTEMPT_LAST (sizeof attempts / sizeof attempts[0] - 1)
 
 enum outcome {
     GOOD,
-    IN_VAIN, /* the key has changed, or is too large for this way */
+    IN_VAIN, /* the key has changed, or cannot be read in this way */
     FAILED,  /* the last answer is the reason */
 };
 
 static const struct {
     const char *type, *by_page;
-    const char *at_once[4]; /* the key follows the first word */
 } kinds[] = {
-    [WALK_STRING] = { "string", NULL, { NULL } },
-    [WALK_HASH] = { "hash", "HSCAN", { "HGETALL" } },
-    [WALK_SET] = { "set", "SSCAN", { "SMEMBERS" } },
-    [WALK_LIST] = { "list", "LRANGE", { "LRANGE", "0", "-1" } },
-    [WALK_SORTED_SET] = { "zset", "ZSCAN", { "ZRANGE", "0", "-1", "WITHSCORES" } },
-    [WALK_STREAM] = { "stream", NULL, { NULL } },
+    [WALK_STRING] = { "string", NULL },      [WALK_HASH] = { "hash", "HSCAN" },
+    [WALK_SET] = { "set", "SSCAN" },         [WALK_LIST] = { "list", "LRANGE" },
+    [WALK_SORTED_SET] = { "zset", "ZSCAN" }, [WALK_STREAM] = { "stream", NULL },
 };
 
 struct reader {
@@ -64,10 +62,7 @@ static bool take(struct reader *reader, enum store_answer_type type)
 /* What it means that elements were not told. More answers may be on their way. */
 static enum outcome give_up(struct reader *reader)
 {
-    const bool is_too_large =
-        attempts[reader->collection->attempt] == AT_ONCE && store_wants_less(reader->answer);
-
-    if (!is_too_large && !store_is_gone(reader->answer))
+    if (!store_is_gone(reader->answer))
         return FAILED;
     store_leave(reader->store);
     return IN_VAIN;
@@ -81,20 +76,27 @@ static bool take_ttl(struct reader *reader)
     return true;
 }
 
-static bool read_head(struct reader *reader)
+/* Of the last answer. False: there is no such key. */
+static bool take_type(struct reader *reader)
 {
     const struct store_answer *answer = reader->answer;
     bool exists = false;
 
-    ask_about_key(reader, "TYPE");
-    ask_about_key(reader, "PTTL");
-    if (!take(reader, STORE_WORD))
-        return false;
     for (int i = WALK_STRING; i <= WALK_STREAM && !exists; i++) {
         reader->collection->type = (enum walk_type)i;
         exists = answer->size == strlen(kinds[i].type) &&
                  memcmp(answer->bytes, kinds[i].type, answer->size) == 0;
     }
+    return exists;
+}
+
+static bool read_head(struct reader *reader)
+{
+    ask_about_key(reader, "TYPE");
+    ask_about_key(reader, "PTTL");
+    if (!take(reader, STORE_WORD))
+        return false;
+    const bool exists = take_type(reader);
     if (!take_ttl(reader))
         return false;
     if (!exists)
@@ -169,23 +171,6 @@ static bool read_pages(struct reader *reader)
     return true;
 }
 
-static bool read_all(struct reader *reader)
-{
-    const char *const *texts = kinds[reader->collection->type].at_once;
-    struct store_word words[5] = { [1] = reader->key };
-    int count = 2;
-    int64_t elements;
-
-    if (reader->collection->type == WALK_STREAM)
-        return stream_parts_read_at_once(reader->store, &reader->key, &reader->collection->words,
-                                         reader->answer);
-    words[0] = word_of(texts[0]);
-    for (; count < 5 && texts[count - 1] != NULL; count++)
-        words[count] = word_of(texts[count - 1]);
-    store_ask(reader->store, count, words);
-    return take_elements(reader, &elements);
-}
-
 /* -- The ways ---------------------------------------------------------------------------------- */
 
 /* The time to live is no part of the elements' answer. So it is read before and after them. */
@@ -210,14 +195,6 @@ static enum outcome read_by_one_page(struct reader *reader)
         return give_up(reader);
     const enum outcome outcome = confirm_ttl(reader);
     return outcome == GOOD && strcmp(cursor, "0") != 0 ? IN_VAIN : outcome;
-}
-
-static enum outcome read_at_once(struct reader *reader)
-{
-    if (!read_all(reader))
-        return give_up(reader);
-    ask_about_key(reader, "PTTL");
-    return confirm_ttl(reader);
 }
 
 /* Whether the watched key is as it was. Ends the watch. */
@@ -247,8 +224,24 @@ static bool has_elements(const struct collection *collection)
     return collection->type != WALK_STRING && collection->ttl_ms != TTL_NO_KEY;
 }
 
+static enum outcome read_frozen(struct reader *reader)
+{
+    ask_about_key(reader, "RAFTKV.FREEZE");
+    if (!take(reader, STORE_WORD))
+        return reader->answer->type == STORE_ERROR && !store_may_pass(reader->answer) ? IN_VAIN
+                                                                                      : FAILED;
+    const bool is_frozen = take_type(reader) && reader->collection->type != WALK_STRING;
+    if (!read_head(reader))
+        return FAILED;
+    if (!has_elements(reader->collection))
+        return GOOD;
+    if (!is_frozen)
+        return IN_VAIN; /* it has only just become a collection */
+    return read_pages(reader) ? GOOD : give_up(reader);
+}
+
 /* A user who has no right to WATCH has nothing of pages, unless nothing else is left. */
-static enum outcome read_by_pages(struct reader *reader)
+static enum outcome read_watched(struct reader *reader)
 {
     ask_about_key(reader, "WATCH");
     const bool is_watched = take(reader, STORE_WORD);
@@ -269,22 +262,13 @@ static enum outcome read_by_pages(struct reader *reader)
 
 static enum outcome read_by(struct reader *reader, enum way way)
 {
-    if (way == BY_PAGES)
-        return read_by_pages(reader);
+    if (way != BY_ONE_PAGE)
+        return way == FROZEN ? read_frozen(reader) : read_watched(reader);
     if (!read_head(reader))
         return FAILED;
     if (!has_elements(reader->collection))
         return GOOD;
-    return way == AT_ONCE ? read_at_once(reader) : read_by_one_page(reader);
-}
-
-static bool is_too_long_for_one_turn(const struct collection *collection)
-{
-    size_t count = 0;
-
-    for (size_t at = 0; at < collection->words.size; count++)
-        (void)words_next(buffer_front(&collection->words), &at);
-    return count * (collection->type == WALK_STREAM ? 8 : 1) > COLLECTION_AT_ONCE_MAX;
+    return read_by_one_page(reader);
 }
 
 bool collection_try(struct collection *collection, struct store *store,
@@ -303,11 +287,7 @@ bool collection_try(struct collection *collection, struct store *store,
         buffer_take(words, words->size);
     collection->is_mixed = outcome == IN_VAIN && collection->attempt == ATTEMPT_LAST;
     collection->is_read = outcome == GOOD || collection->is_mixed;
-    if (collection->is_read)
-        return true;
-    collection->attempt++;
-    if (attempts[collection->attempt] == AT_ONCE && is_too_long_for_one_turn(collection))
-        collection->attempt++;
+    collection->attempt += !collection->is_read;
     return true;
 }
 

@@ -1,9 +1,8 @@
 /* Reads a collection as it was at one moment, and writes nothing to the store.
  *
- * One answer is of one moment, so a collection of one page is read by that. A longer one is read page
- * by page under WATCH, since no page keeps a node busy. If it has changed meanwhile, as a queue always
- * has, it is asked for in one request. If that would keep the node too long, or the node refuses it,
- * all is tried again, and in the end the pages are taken as they are.
+ * One answer is of one moment, so a collection of one page is read by that. A longer one is frozen
+ * (RAFTKV.FREEZE), and read page by page. If the node refuses that, as one of 0.2.0 does, the pages are
+ * read under WATCH, up to three times, and in the end they are taken as they are.
  *
  *     struct collection collection = { .page = COLLECTION_PAGE };
  *     while (!collection.is_read && store_open(store) == 0)
@@ -17,13 +16,10 @@
 #include "cli/walk.h"
 
 #define COLLECTION_PAGE 1024
-/* The most words that are asked for at once: a node takes up to 30 ms for them, a fifth of the time
- * after which the others replace it. Each command of a stream counts as eight. */
-#define COLLECTION_AT_ONCE_MAX 200000u
 
 struct collection {
     uint32_t page;       /* how many elements are requested at a time */
-    uint32_t attempt;    /* how many have found it changed, or too large */
+    uint32_t attempt;    /* how many were in vain */
     size_t size_max;     /* of `words` in any attempt: it grows as long as there is progress */
     bool is_read;        /* the rest is the result */
     bool is_mixed;       /* its pages may be of different moments */

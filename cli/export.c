@@ -121,8 +121,8 @@ static void warn_of_mixed(void *context, const struct store_word *key)
     if (fclose(text) != 0)
         abort();
     (void)cli_say(0,
-                  "key %s may lack elements, or have some twice: it is too large for one request, "
-                  "and was not seen to stay unchanged. A backup has it as of one moment",
+                  "key %s may lack elements, or have some twice: the node did not freeze it, "
+                  "and it was not seen to stay unchanged. A backup has it as of one moment",
                   name);
     free(name);
     export->has_mixed = true;

@@ -19,6 +19,3 @@
  * the reason, or STORE_NOTHING; only whole parts were added, and more answers may be on their way. */
 bool stream_parts_read(struct store *store, const struct store_word *key, uint32_t most,
                        struct buffer *commands, struct store_answer *error);
-/* The same by one request, so all is of one moment. After a failure, `commands` is of no use. */
-bool stream_parts_read_at_once(struct store *store, const struct store_word *key,
-                               struct buffer *commands, struct store_answer *error);

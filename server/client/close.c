@@ -5,6 +5,7 @@
 #include <stdlib.h>
 
 #include "server/client/connection.h"
+#include "server/client/frozen.h"
 #include "server/client/redis/subscribe.h"
 
 #define LINGER_NS 1000000000u /* the time that a client has to close its side */
@@ -43,6 +44,7 @@ void client_close(struct client *client)
     list_remove(&client->in_lingering);
     if (client->session != NULL) {
         session_unsubscribe_all(client);
+        client_thaw(client);
         list_remove(&client->session->retries.in_leaving);
     }
     clients->stats.clients -= !client_is_stream(client);

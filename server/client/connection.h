@@ -48,9 +48,10 @@ struct client {
      * `input_need` bytes. */
     uint8_t *input;
     size_t input_start, input_end, input_capacity, input_need;
-    size_t input_space;      /* allocated size of `input`; bytes after input_capacity are unused */
-    uint64_t swallow;        /* see text_swallow() */
-    struct session *session; /* if the client speaks RESP; else NULL */
+    size_t input_space;       /* allocated size of `input`; bytes after input_capacity are unused */
+    uint64_t swallow;         /* see text_swallow() */
+    struct session *session;  /* if the client speaks RESP; else NULL */
+    struct kv_frozen *frozen; /* frozen.h; or NULL */
 
     struct output output;
     uint64_t reserved_bytes; /* estimated size of the replies of pending reads */
@@ -153,7 +154,7 @@ struct clients {
     bool has_completed;       /* a request was completed since `held` was last tried */
     bool is_full;             /* the owner takes no more in this turn */
     uint64_t held_until_ns;   /* when `held` is tried in any case */
-    uint32_t operator_count;
+    uint32_t operator_count, frozen_count;
 
     /* Pieces of the current answer, if it can only be sent as a whole. */
     struct kv_answer pieces[TEXT_PIECES_MAX];

@@ -1,5 +1,5 @@
 client_lib = static_library('client',
-  'accept.c', 'authenticate.c', 'client.c', 'close.c', 'encode.c', 'foreign.c', 'handshakes.c', 'input.c',
+  'accept.c', 'authenticate.c', 'client.c', 'close.c', 'encode.c', 'foreign.c', 'frozen.c', 'handshakes.c', 'input.c',
   'output.c', 'password.c', 'relay.c', 'reply.c', 'text.c', 'text_operator.c', 'transport.c',
   'users.c',
   'redis/categories.c', 'redis/command_arguments.c', 'redis/command_fields.c', 'redis/command_makers.c',

@@ -47,6 +47,8 @@ struct request {
 
     /* A read whose answer says what this node has applied, so no other one may answer it. */
     bool is_for_this_node;
+    bool freezes;        /* RAFTKV.FREEZE, whose call is a TYPE (frozen.h) */
+    bool is_frozen;      /* it reads what the client has frozen */
     struct kv_call call; /* its arguments are valid only during on_request() */
     struct kv_cost cost; /* of the call; `told` is 0 if it is not known (client.h, value_size) */
     /* The mark of the rights by which the client's node has allowed it (redis/rights.h). */

@@ -9,6 +9,7 @@
 #include "server/node/requests/deposed.h"
 #include "server/node/requests/ended.h"
 #include "server/node/requests/forward.h"
+#include "server/node/requests/frozen.h"
 #include "server/node/requests/group_commit.h"
 #include "server/node/requests/large_write.h"
 #include "server/node/requests/long_script.h"

@@ -510,12 +510,16 @@ def what_changes_is_exported_as_of_one_moment(build):
         client.ask("DEL", "large")
         quiet = answer(cluster, "export")
 
-        def renew(other, said):
-            if b"MULTI" in said:
-                key = said.split(b"\r\n")[7]
-                other.ask_all([["RENAME", key, "aside"], ["RENAME", "aside", key]])
-        done, text = export_beside(cluster, renew)
-        check(done.returncode == 0 and content(text) == content(quiet), f"one request tells what pages do: {done}")
+        def spoil(other, said):
+            if (asked := re.search(rb"(SCAN|RANGE)\r\n\$\d+\r\n(\w+)", said)) and asked[2] in frozen:
+                other.ask("DEL", asked[2])
+            frozen.update(re.findall(rb"FREEZE\r\n\$\d+\r\n(\w+)", said))
+        frozen, keys = set(), client.value("KEYS", "*")
+        client.ask_all([["COPY", key, key, "DB", 1] for key in keys])
+        done, text = export_beside(cluster, spoil)
+        check(done.returncode == 0 and content(text) == content(quiet) and client.value("DBSIZE") < len(keys) - 4,
+              f"what is deleted while it is read is exported whole: {done}")
+        client.ask_all([["FLUSHDB"], ["SWAPDB", 0, 1]])
 
         def work(other, said):
             if b"LRANGE" in said:
@@ -531,31 +535,32 @@ def what_changes_is_exported_as_of_one_moment(build):
         check(done.returncode == 0 and "\nset set string\n" in text, f"a key may change its type: {done}")
 
         client.ask("DEL", "set", "ranks", "hash", "jobs", "none")
-        client.ask("RPUSH", "queue", *["x" * 50000] * 90)
-        answer(cluster, "export")
-        done, text = export_beside(cluster, work)
+        with contextlib.ExitStack() as stack:
+            for _ in range(8):
+                stack.enter_context(Resp(cluster.nodes[0].client_port)).value("RAFTKV.FREEZE", "queue")
+            check(answer(cluster, "export").count("rpush queue ") == 3000, "what stands still needs not be frozen")
+            done, text = export_beside(cluster, work)
         check(done.returncode == 1 and re.fullmatch(b"raftkv: key queue may lack elements.*\n", done.stderr),
-              f"what is too large for one request is named: {done}")
+              f"what is neither frozen nor stands still is named: {done}")
         check(text.endswith("# end: 1 keys\n"), "and the export is kept")
 
-        client.ask("LTRIM", "queue", 0, 1100)
-        client.value("ACL", "SETUSER", "default", "-@transaction")
-        check(answer(cluster, "export").count("rpush queue ") == 1101, "a user may do without transactions")
 
-
-def no_request_of_an_export_keeps_a_node_for_long(build):
-    with Cluster(build, 1) as cluster, Resp(cluster.start().client_port) as client:
+def a_reader_exports_a_long_busy_queue_from_a_full_store(build):
+    limits = {"ValueBytes": 65536, "OutputBytes": 1 << 20, "ClientMemoryBytes": 8 << 20, "StoreBytes": 16 << 20}
+    with Cluster(build, 1, None, limits) as cluster, Resp(cluster.start().client_port) as client:
         eventually("lists can be stored", lambda: call(cluster, "rpush", "queue", "0").returncode == 0)
-        client.ask_all([["RPUSH", "queue", *["x"] * 10_000]] * 20)
-        asked = []
+        client.ask_all([["ACL", "SETUSER", "worker", "on", ">secret", "~*", "+@all"], ["AUTH", "worker", "secret"],
+                        ["ACL", "SETUSER", "default", "-@all", "+@read", "+@connection"], ["LPOP", "queue"]])
+        count = 0
+        while not client.ask("RPUSH", "queue", *[f"{count + i:0100}" for i in range(1000)]).startswith(b"-OOM"):
+            count += 1000
+        check(client.ask("LRANGE", "queue", 0, -1).startswith(b"-ERR"), "it is too long for one request")
 
-        def work(other, said):
-            asked.append(said)
-            if b"MULTI" in said:
-                other.ask("LMOVE", "queue", "queue", "LEFT", "RIGHT")
-        done, _ = export_beside(cluster, work)
-        check(done.returncode == 1 and not any(b"\r\n-1\r\n" in said for said in asked),
-              f"a long queue is named, and never read at once: {done}")
+        def work(_other, _said):
+            check(client.ask("LMOVE", "queue", "queue", "LEFT", "RIGHT").startswith(b"$100"), "the queue goes round")
+        done, text = export_beside(cluster, work)
+        check(done.returncode == 0 and sorted(map(int, re.findall("rpush queue (.*)", text))) == list(range(count)),
+              f"it has each element once: {done}")
 
 
 def an_import_makes_the_same_store(build):
@@ -595,6 +600,6 @@ def an_import_makes_the_same_store(build):
 run(any_bytes_go_in_and_out, keys_go_through_other_programs, exit_codes_tell_what_happened, lines_are_commands, what_is_cut_off_stays_out, an_export_is_whole_or_not_there,
     a_strange_node_does_no_harm, what_is_wrong_stands_over_the_progress, collections_are_carried_too, streams_are_carried_whole,
     counts_beyond_the_highest_number_are_carried, a_collection_expires_whole,
-    no_request_of_an_export_keeps_a_node_for_long,
+    a_reader_exports_a_long_busy_queue_from_a_full_store,
         what_changes_is_exported_as_of_one_moment,
     an_import_makes_the_same_store, an_import_says_what_it_has_stored, seconds=120)

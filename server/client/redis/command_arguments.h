@@ -58,6 +58,7 @@ const char *command_check_key(const struct command_input *input, struct command_
 MAKER(make_decrby);
 MAKER(make_getex);
 MAKER(make_cas);
+MAKER(make_freeze);
 MAKER(make_expire);
 MAKER(make_copy);
 MAKER(make_move);

@@ -32,6 +32,15 @@ MAKER(make_getex)
 }
 
 /* In the call, the time is the first number, as in all calls. */
+MAKER(make_freeze)
+{
+    const char *error = words_read(command, input, scratch);
+
+    error = error != NULL ? error : call_make(scratch, request);
+    request->freezes = true;
+    return error;
+}
+
 MAKER(make_cas)
 {
     const char *error = words_read(command, input, scratch);

@@ -6,6 +6,7 @@
 #include <string.h>
 
 #include "server/client/connection.h"
+#include "server/client/frozen.h"
 #include "server/client/redis/command_arguments.h"
 #include "server/client/redis/subscribe.h"
 
@@ -264,6 +265,8 @@ static enum step carry_out(struct client *client, const struct command *command,
         request.type = REQUEST_WAIT;
         request.wait_ms = (uint64_t)scratch->wait_ms;
     }
+    if (client->frozen != NULL && request.type == REQUEST_CALL)
+        request.is_frozen = kv_frozen_covers(client->frozen, &request.call) && !request.freezes;
     return input_offer(client, &request);
 }
 

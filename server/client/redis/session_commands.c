@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "server/client/connection.h"
+#include "server/client/frozen.h"
 #include "server/client/redis/command_arguments.h"
 #include "server/client/redis/sentinel.h"
 #include "server/client/redis/subscribe.h"
@@ -309,6 +310,7 @@ enum step session_reset(struct client *client, const struct command_input *input
     (void)input;
     session_end_multi(session);
     session_unsubscribe_all(client);
+    client_thaw(client);
     client_begin_login(client);
     session->version = RESP_2;
     session->is_astray = false;

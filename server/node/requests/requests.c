@@ -2,6 +2,7 @@
  * (node/requests/waiting.c). */
 #include <errno.h>
 
+#include "server/client/frozen.h"
 #include "server/client/script_call.h"
 #include "server/node/apply.h"
 #include "server/node/effects.h"
@@ -182,7 +183,10 @@ static struct kv_cost cost_of(const struct node *node, const struct client *clie
 
     if (cost.told == 0) {
         const struct kv_pending pending = node_pending_of(node, client);
-        kv_call_cost(node->kv, &request->call, &pending, &cost);
+        if (request->is_frozen)
+            kv_call_cost(kv_frozen_store(client_frozen(client)), &request->call, NULL, &cost);
+        else
+            kv_call_cost(node->kv, &request->call, &pending, &cost);
     }
     return cost;
 }
@@ -574,6 +578,8 @@ enum client_verdict node_on_request(void *context, struct client *client,
     struct request resolved;
     bool leads = node->raft.role == RAFT_LEADER && node->raft.transfer_to == RAFT_NODE_NONE;
 
+    if (request->freezes || request->is_frozen)
+        return node_take_frozen(node, client, request);
     if (leads && requests[request->type].is_leaders && request->type != REQUEST_INDEX &&
         node_awaits_users(node))
         return CLIENT_HELD;

@@ -79,9 +79,12 @@ static bool answer_call(struct node *node, const struct op_list *list, const str
     const uint64_t clock_ms = log_clock_ms(&node->clock, node->now_ns);
     if (node_may_wait(&call))
         return node_ask_or_wait(node, op, &call, clock_ms);
+    const struct kv_listener *to = op->noreply ? NULL : &listener;
+    if (op->is_for_this_node && !node_freeze_if_asked(node, op->client, &call, clock_ms, to))
+        return true;
     const uint64_t looked_ns = node->breath.looked_ns;
     steps_add(&node->steps);
-    node_ask(node, &call, clock_ms, op->noreply ? NULL : &listener);
+    node_ask(node, &call, clock_ms, to);
     if (node->breath.looked_ns != looked_ns)
         node_note_long(node, &call, looked_ns);
     return true;

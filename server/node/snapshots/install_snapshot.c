@@ -11,6 +11,7 @@
 #include <inttypes.h>
 #include <string.h>
 
+#include "server/client/frozen.h"
 #include "server/node/effects.h"
 #include "server/node/state.h"
 
@@ -256,6 +257,8 @@ static void replace_state(struct node *node)
     event.installed_members = &members;
     node_step(node, &event, NULL);
     assert(node->phase == NODE_FAILED || node->raft.commit_index >= in->file.index);
+    clients_close_frozen(node->clients,
+                         "its frozen key is gone: this node got a snapshot from the leader");
     node_replace_state(node, kv, &image, in->file.index);
     clients_close_subscribers(node->clients,
                               "it would miss messages: this node got a snapshot from the leader");

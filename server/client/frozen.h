@@ -1,0 +1,21 @@
+/* The collection that a connection has frozen with RAFTKV.FREEZE (kv/frozen.h). Its later reads of that
+ * key are answered from it, until it freezes another one, is reset or ends. */
+#pragma once
+
+#include <stdbool.h>
+
+#include "kv/frozen.h"
+
+struct client;
+struct clients;
+
+/* Of all connections of a node. Each may keep a whole collection in memory that the store has lost. */
+#define CLIENTS_FROZEN_MAX 8
+
+const struct kv_frozen *client_frozen(const struct client *client); /* NULL: none */
+/* kv_freeze() for a client that has none. False: the node has too many. */
+bool client_freeze(struct client *client, const struct kv *kv, const struct kv_call *call,
+                   uint64_t clock_ms);
+void client_thaw(struct client *client); /* frees it, if there is one */
+/* Call it before the store is freed or replaced. Closes the connections that have one. */
+void clients_close_frozen(struct clients *clients, const char *why);
