@@ -33,7 +33,7 @@ struct script_budget {
     const char *reached;   /* the limit reached, as an error of Redis; or NULL */
 };
 
-extern const char script_too_slow[];
+extern const char script_too_slow[], script_answer_too_long[]; /* limits */
 
 /* Counts work. False: the program has reached a limit. */
 bool script_spend(struct script_budget *budget, uint64_t steps);

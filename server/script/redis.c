@@ -194,8 +194,7 @@ static void put_number(struct buffer *answer, int64_t number, enum kv_form form)
 static void check_size(lua_State *lua, const struct buffer *answer, size_t more)
 {
     if (answer->size + more > script_of(lua)->script->budget->answer_bytes)
-        script_end(lua, "ERR the script's answer is too long: the limit is half of OutputBytes, "
-                        "at most 64 MiB");
+        script_end(lua, script_answer_too_long);
 }
 
 /* Adds the text on top of the stack, in the form of `piece`. */
@@ -205,6 +204,8 @@ static void put_text(lua_State *lua, struct buffer *answer, struct kv_answer pie
 
     piece.bytes = (const uint8_t *)lua_tolstring(lua, -1, &size);
     piece.size = (uint32_t)size;
+    if (size > KV_VALUE_SIZE_MAX) /* no piece is longer */
+        script_end(lua, "ERR a string in the answer of a script has at most 64 MiB");
     check_size(lua, answer, size);
     script_count_bytes(lua, size);
     answer_put(answer, &piece);

@@ -383,7 +383,12 @@ void scripts_run(struct scripts *scripts, const struct script *script, struct bu
     }
     if (!buffer_reserve(answer, result.size))
         abort();
-    buffer_add(answer, buffer_front(&result), result.size);
+    while (result.size > 0) {
+        const size_t size = result.size < SCRIPT_PART_SIZE ? result.size : SCRIPT_PART_SIZE;
+        buffer_add(answer, buffer_front(&result), size);
+        buffer_take(&result, size);
+        (void)script_spend(script->budget, size / SCRIPT_BYTES_A_STEP);
+    }
     buffer_release(&result);
 }
 

@@ -264,7 +264,7 @@ def no_script_knows_of_a_death_before_the_log_does(build):
 
 
 def those_that_run_together_share_their_limits(build):
-    with Cluster(build, 1, limits={"OutputBytes": 4 << 20}) as cluster:
+    with Cluster(build, 1, limits={"OutputBytes": 4 << 20, "ClientMemoryBytes": 64 << 20}) as cluster:
         cluster.start()
         with Resp(cluster.nodes[0].client_port, timeout=patience(20)) as client:
             source = "redis.call('SET', KEYS[1], 'x') return redis.call('INCR', KEYS[1])"
@@ -282,9 +282,9 @@ def those_that_run_together_share_their_limits(build):
             client.value("SET", "large", b"x" * 1_000_000)
             client.value("MULTI")
             client.value("EVAL", "return redis.call('INCR', 'n')", 0)
-            for _ in range(10):
+            for _ in range(40):
                 client.value("GET", "large")
-            check(b"OutputBytes" in client.ask("EXEC"), "what is too long together is refused")
+            check(b"ClientMemoryBytes" in client.ask("EXEC"), "what is too long together is refused")
             check(client.value("GET", "n") is None, "and has done nothing")
 
 

@@ -369,7 +369,7 @@ static const struct {
       "!ERR the script needs too much memory: the limit is 1 GiB" },
     { "pcall(string.rep, 'x', 1e9)", "!ERR the script needs too much memory: the limit is 1 GiB" },
     { "return ('x'):rep(2e6)",
-      "!ERR the script's answer is too long: the limit is half of OutputBytes, at most 64 MiB" },
+      "!ERR the answer is too long: the limit is half of ClientMemoryBytes" },
     { "pcall(cjson.encode, ('\\1'):rep(6e6))",
       "!ERR the script needs too much memory: the limit is 1 GiB" },
 };

@@ -35,8 +35,7 @@ static void tell_time(struct node *node, struct buffer *answer)
 
 uint64_t node_answer_room(const struct node *node, const struct buffer *answer)
 {
-    uint64_t most =
-        node->config->limits.output_bytes / 4 * 3; /* a client may have a quarter of it unread */
+    const uint64_t most = node_answer_max(node);
 
     return answer->size < most ? most - answer->size : 0;
 }
@@ -183,8 +182,7 @@ static void hear(void *context, const struct kv_answer *told)
 
     clients_count_subscribers(hearing->clients, piece);
     if (hearing->answer->size + piece->size > hearing->answer_max)
-        hearing->budget->reached =
-            "ERR the answer is too long: the limit is three quarters of OutputBytes";
+        hearing->budget->reached = script_answer_too_long;
     if (script_spend(hearing->budget, 1 + piece->size / SCRIPT_BYTES_A_STEP))
         answer_put(hearing->answer, piece);
 }

@@ -22,22 +22,13 @@
 
 /* -- Programs ---------------------------------------------------------------------------------- */
 
-/* The limit for the answer of one script. A piece of an answer is never larger than a value. */
-static uint32_t answer_bytes_max(const struct node *node)
-{
-    uint32_t half = node->config->limits.output_bytes / 2;
-
-    return half < KV_VALUE_SIZE_MAX ? half : KV_VALUE_SIZE_MAX;
-}
-
 /* Runs the script in a call, with the call's keys and arguments. */
 static void run_script(struct node *node, const struct kv_call *call, struct buffer *answer)
 {
     struct script_budget *budget = &node->scripts.program.budget;
-    uint64_t room = node_answer_room(node, answer);
     size_t offset = 0;
 
-    budget->answer_bytes = room < answer_bytes_max(node) ? (uint32_t)room : answer_bytes_max(node);
+    budget->answer_bytes = (uint32_t)node_answer_room(node, answer);
     struct kv_argument *arguments = calloc(call->count, sizeof *arguments);
     if (arguments == NULL)
         abort();
@@ -333,7 +324,7 @@ static void push(struct node *node, struct op_list *list, struct op *op,
     op->asked_size = front + (uint32_t)answer->size;
     uint8_t *bytes = op_list_add(list, op);
     if (front == kept.size)
-        relay_encode_request(&kept, bytes, NULL);
+        relay_encode_request(&kept, bytes, &node->steps);
     else
         store_u32(bytes, front);
     steps_copy(&node->steps, bytes + front, buffer_front(answer), answer->size);

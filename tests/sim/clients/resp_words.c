@@ -216,7 +216,6 @@ static void read_error(const struct element *element, struct text_reply *reply)
         { "ERR the answer may be longer than half of", TEXT_REPLY_TOO_LARGE },
         { "ERR the answer is too long",
           TEXT_REPLY_TOO_LARGE }, /* a program's, which has not written */
-        { "ERR the script's answer is too long", TEXT_REPLY_TIMEOUT }, /* it may have written */
         { "ERR two busy leaders were lost", TEXT_REPLY_REFUSED },
         { "ERR Script killed", TEXT_REPLY_REFUSED },
         { "BUSY ", TEXT_REPLY_REFUSED },
