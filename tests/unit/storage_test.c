@@ -878,6 +878,47 @@ static uint64_t last_after_cut(const struct os *os, const struct history *histor
     return last_index;
 }
 
+static void count_breath(void *context)
+{
+    ++*(int *)context;
+}
+
+START_TEST(a_large_entry_is_flushed_and_read_between_breaths)
+{
+    enum { MIBS = 6 };
+    struct os *os = os_disk_new(1);
+    struct storage_options options = fixture_options(STORAGE_FLUSH_SYNC);
+    struct storage_recovered recovered;
+    struct history *history = history_new();
+    struct error error;
+    struct entry entry;
+    int breaths = 0;
+
+    options.steps = (struct steps){ count_breath, &breaths, 1024, 1024 };
+    struct storage *storage = storage_open(os, &options, &recovered, &error);
+    ck_assert_ptr_nonnull(storage);
+    free(recovered.runs);
+    ck_assert_int_eq(history_entry(history, storage, 1, 1, MIBS << 20), 0);
+    breaths = 0;
+    ck_assert_int_eq(history_flush(history, storage), 0);
+    ck_assert_int_eq(history_collect(history, storage), 0);
+    ck_assert_int_eq(history->acked_steps, 1);
+    ck_assert_int_ge(breaths, MIBS / 2);
+    storage_close(storage);
+
+    storage = storage_open(os, &options, &recovered, &error);
+    ck_assert_ptr_nonnull(storage);
+    breaths = 0;
+    ck_assert_int_eq(storage_entry(storage, 1, &entry, &error), 0);
+    ck_assert_int_ge(breaths, 2 * MIBS - 1); /* to read, and to check */
+    ck_assert_ptr_null(history_difference(history, 1, storage, &recovered));
+    free(recovered.runs);
+    storage_close(storage);
+    history_free(history);
+    os_disk_free(os);
+}
+END_TEST
+
 START_TEST(a_large_entry_is_written_in_slices)
 {
     struct os *os = os_disk_new(1);
@@ -980,6 +1021,7 @@ int main(void)
     tcase_add_test(tcase, a_failed_write_is_final);
     tcase_add_loop_test(tcase, short_writes_are_continued, 0, 2);
     tcase_add_test(tcase, a_large_entry_is_written_in_slices);
+    tcase_add_test(tcase, a_large_entry_is_flushed_and_read_between_breaths);
     tcase_add_loop_test(tcase, without_a_queue_flushes_are_inline, 0, 2);
     tcase_add_test(tcase, a_busy_queue_is_asked_again);
     suite_add_tcase(suite, tcase);

@@ -80,8 +80,12 @@ static void *store_alloc_ready(void *context, size_t size)
 {
     struct store_source *source = context;
     void *memory = store_alloc(NULL, size);
-    if (size >= PREFAULT_BYTES_MIN && !is_ready(source, memory))
-        os_prefault(source->os, memory, size);
+    if (size < PREFAULT_BYTES_MIN || (is_ready(source, memory) && size <= STEPS_PIECE_BYTES))
+        return memory;
+    for (size_t at = 0, piece; at < size; at += piece) {
+        piece = steps_piece(&source->steps, size - at);
+        os_prefault(source->os, (uint8_t *)memory + at, piece);
+    }
     return memory;
 }
 
@@ -349,6 +353,7 @@ struct image_loader {
     size_t from, to, capacity;
     bool at_end;
     uint64_t loaded;
+    struct steps steps; /* those of the allocator */
 };
 
 struct image_loader *image_load_new(struct snapshot_reader *reader,
@@ -359,6 +364,9 @@ struct image_loader *image_load_new(struct snapshot_reader *reader,
     if (loader == NULL)
         abort();
     loader->reader = reader;
+    loader->steps = (struct steps){ .breathe = allocator->breathe,
+                                    .context = allocator->context,
+                                    .period = allocator->breath_steps };
     if (node_image_read(header, &loader->image, error) < 0) {
         image_load_free(loader);
         return NULL;
@@ -392,8 +400,9 @@ static int want(struct image_loader *loader, size_t wanted, struct error *error)
         size_t have = loader->to - loader->from;
         size_t room = have + WINDOW_BYTES;
         make_room(loader, room > 2 * have ? room : 2 * have);
-        ptrdiff_t count = snapshot_read(loader->reader, loader->bytes + loader->to,
-                                        loader->capacity - loader->to, error);
+        ptrdiff_t count =
+            snapshot_read(loader->reader, loader->bytes + loader->to,
+                          steps_piece(&loader->steps, loader->capacity - loader->to), error);
         if (count < 0)
             return (int)count;
         loader->at_end = count == 0;

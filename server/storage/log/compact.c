@@ -33,6 +33,9 @@
 
 #include "server/storage/log/log.h"
 
+#define FORGET_BYTES_MIN (32u << 20) /* a smaller file is removed in a few milliseconds */
+#define FORGET_BYTES (4u << 20)      /* a multiple of the largest pages */
+
 void storage_compact(struct storage *storage, uint64_t first_kept)
 {
     struct positions *positions = &storage->positions;
@@ -136,6 +139,23 @@ static bool make_spare(struct storage *storage, const struct segment *segment)
     return true;
 }
 
+/* Most of the time to remove a large file goes into freeing its pages in the system's cache. */
+static void forget_pages(struct storage *storage, const struct segment *segment)
+{
+    char path[SEGMENT_PATH_MAX];
+    const int fd =
+        os_open(storage->os, segment_path(storage->log_path, segment->number, SEGMENT_SUFFIX, path),
+                OS_READ);
+
+    if (fd < 0)
+        return;
+    for (uint64_t at = 0; at < segment->size; at += FORGET_BYTES) {
+        os_forget(storage->os, fd, at, FORGET_BYTES);
+        steps_add_bytes(&storage->steps, FORGET_BYTES);
+    }
+    (void)os_close(storage->os, fd); /* only read */
+}
+
 static void remove_first(struct storage *storage)
 {
     struct segment first = storage->segments.items[0];
@@ -143,8 +163,11 @@ static void remove_first(struct storage *storage)
     assert(first.fd < 0 && first.twin_fd < 0);
     drop_first(storage);
     reader_forget(storage, first.number);
-    if (!make_spare(storage, &first))
-        unlink_segment(storage, first.number, SEGMENT_SUFFIX);
+    if (make_spare(storage, &first))
+        return;
+    if (first.size > FORGET_BYTES_MIN)
+        forget_pages(storage, &first);
+    unlink_segment(storage, first.number, SEGMENT_SUFFIX);
 }
 
 /* Whether a half-prepared segment lacks space that a spare could free. */

@@ -46,6 +46,7 @@ static int add_block(struct storage *storage)
     (void)fault;
     save->used = 0;
     save->batch_blocks++;
+    steps_add_bytes(&storage->steps, STORAGE_SNAPSHOT_BLOCK);
     return save->batch_blocks < SNAPSHOT_BATCH_BLOCKS ? 0 : write_batch(storage);
 }
 
