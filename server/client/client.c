@@ -39,6 +39,10 @@ _Static_assert(REQUEST_HOST_SIZE_MAX == OS_HOST_MAX - 1, "a request names any ho
 #define SMALL_REPLY_BYTES 128u     /* of a request that returns no value */
 #define STREAM_SHARE 16u           /* a stream carries many clients: it has the share of 16 */
 #define HELD_NS 20000000u          /* a held write is offered again after this at the latest */
+/* A request is made anew each time it is offered. So a large one that has to wait is offered again only
+ * after so many times as long as that took. */
+#define LARGE_REQUEST_BYTES (256u << 10)
+#define LARGE_PAUSES 4u
 /* Descriptors that are reserved for the rest of the node; if there are few, half of all. It needs
  * at most:
  *
@@ -215,6 +219,36 @@ static void watch_request(struct client *client, bool is_new_request)
     list_append(&clients->unfinished, &client->in_unfinished);
 }
 
+static bool has_large_request(const struct client *client)
+{
+    return client->input_end - client->input_start > LARGE_REQUEST_BYTES ||
+           (client->session != NULL && client->session->queued.size > LARGE_REQUEST_BYTES);
+}
+
+uint64_t client_held_until_ns(const struct client *client)
+{
+    const struct clients *clients = client->clients;
+
+    if (clients->large_ns == 0)
+        return clients->now_ns;
+    const uint64_t now_ns = os_now_ns(clients->os);
+    return now_ns + LARGE_PAUSES * (now_ns - clients->large_ns);
+}
+
+static enum input_state run_large(struct client *client, struct input_budget *budget)
+{
+    struct clients *clients = client->clients;
+
+    if (clients->now_ns < client->held_until_ns)
+        return INPUT_HELD;
+    clients->large_ns = os_now_ns(clients->os);
+    const enum input_state state = input_run(client, budget);
+    if (state == INPUT_HELD || state == INPUT_STARVES)
+        client->held_until_ns = client_held_until_ns(client);
+    clients->large_ns = 0;
+    return state;
+}
+
 /* `served`: the list for connections that are held after some requests in this turn. */
 static void run_client(struct client *client, struct input_budget *total, struct list_link *served)
 {
@@ -228,7 +262,8 @@ static void run_client(struct client *client, struct input_budget *total, struct
         return;
     }
     clients->parsing = client;
-    enum input_state state = input_run(client, &budget);
+    enum input_state state =
+        has_large_request(client) ? run_large(client, &budget) : input_run(client, &budget);
     clients->parsing = NULL;
 
     size_t bytes = given.bytes - budget.bytes;

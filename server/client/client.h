@@ -209,6 +209,9 @@ uint64_t clients_deadline_ns(const struct clients *clients);
 
 /* The number of requests of this connection that are CLIENT_PENDING. */
 uint32_t client_outstanding(const struct client *client);
+/* From within on_request(): if the request is held, it is not offered again before this time. Only for a
+ * large request is that later than now. */
+uint64_t client_held_until_ns(const struct client *client);
 /* Answers the current request, from within on_request(). */
 void client_answer(struct client *client, const struct request *request, const struct reply *reply);
 /* Answers the oldest pending request. `noreply`: the request wants no reply. If the connection is

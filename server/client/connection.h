@@ -58,7 +58,8 @@ struct client {
     uint32_t outstanding;
     uint32_t proof; /* by what it has logged in (redis/rights.h) */
 
-    uint64_t deadline_ns; /* while on `unfinished` or `lingering` */
+    uint64_t held_until_ns; /* its large request is not offered again before */
+    uint64_t deadline_ns;   /* while on `unfinished` or `lingering` */
     /* Since when it is on `stalled`, or until when it is delayed; at first: when it connected. */
     uint64_t stalled_ns;
 
@@ -161,6 +162,7 @@ struct clients {
     uint32_t piece_count;
 
     const struct client *parsing; /* the connection whose input is in use */
+    uint64_t large_ns;            /* since when, if it has a large request; else 0 */
 
     struct output_pool pool;
     uint64_t input_memory, tls_memory, reserved_bytes, unsent_bytes, outstanding;

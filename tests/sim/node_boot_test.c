@@ -1138,12 +1138,14 @@ START_TEST(writes_of_redis_clients_wait_for_room_in_the_log)
 }
 END_TEST
 
-/* Some of them are always under way, so there is never room for it by chance. */
+/* Some of them are always under way, so there is never room for it by chance. The second time it is
+ * larger than all the room. */
 START_TEST(small_writes_do_not_keep_a_large_one_waiting)
 {
     enum { LARGE = 20000, SMALL = 1000, SMALL_A_SECOND = 200 };
     char answer[8] = "";
     struct world *world = start_with_little_room(LARGE);
+    world->config.limits.uncommitted_bytes /= (uint64_t)_i + 1;
     const int leader = wait_for_leader(world);
     struct net_end *small = client_connect(world, leader), *large = client_connect(world, leader);
 
@@ -1225,7 +1227,7 @@ int main(void)
     tcase_add_test(tests, a_deposed_leader_keeps_as_much_as_it_may);
     tcase_add_loop_test(tests, a_node_that_is_cut_off_sends_redis_clients_elsewhere, 0, 2);
     tcase_add_loop_test(tests, writes_of_redis_clients_wait_for_room_in_the_log, 0, 2);
-    tcase_add_test(tests, small_writes_do_not_keep_a_large_one_waiting);
+    tcase_add_loop_test(tests, small_writes_do_not_keep_a_large_one_waiting, 0, 2);
     tcase_add_test(tests, clients_speak_tls_once_the_certificate_is_there);
 
     Suite *suite = suite_create("sim");

@@ -67,7 +67,8 @@ struct world {
     bool holds_writes;     /* that want no answer, while others are pending */
     size_t turns_share;    /* not 0: it takes so many a turn, and holds the others */
     size_t taken;          /* in this turn */
-    size_t requests, put_off, put_behind, held;
+    uint64_t hold_ns;      /* it takes so long to find that a write is held */
+    size_t requests, put_off, put_behind, held, breaths;
     char last_note[256];
     uint64_t memory_most;
     uint64_t turns;
@@ -172,6 +173,11 @@ static void keep(struct world *world, struct client *client, const struct reques
         world->pending_most = world->pending_count;
 }
 
+static void on_breath(void *context)
+{
+    ((struct world *)context)->breaths++;
+}
+
 static enum client_verdict on_request(void *context, struct client *client,
                                       const struct request *request)
 {
@@ -191,6 +197,9 @@ static enum client_verdict on_request(void *context, struct client *client,
     }
     if (world->holds_writes && request->noreply && world->pending_count > 0) {
         world->held++;
+        for (uint64_t end_ns = os_now_ns(world->os) + world->hold_ns;
+             os_now_ns(world->os) < end_ns;)
+            ;
         return CLIENT_HELD;
     }
     if (world->turns_share > 0 && world->taken++ >= world->turns_share)
@@ -269,7 +278,11 @@ static void world_init(struct world *world, const struct clients_limits *limits)
     struct os_address address;
     ck_assert_int_eq(os_address_parse(world->os, "127.0.0.1", 0, &address), 0);
     struct clients_owner owner = {
-        .context = world, .on_request = on_request, .value_size = value_size, .on_note = on_note
+        .context = world,
+        .on_request = on_request,
+        .value_size = value_size,
+        .on_note = on_note,
+        .steps = { on_breath, world, 1024, 1024 },
     };
     ck_assert_int_eq(listener_bind(&world->listener, world->os, &address), 0);
     world->clients =
@@ -3085,6 +3098,52 @@ START_TEST(a_held_request_comes_again_when_another_is_done)
 }
 END_TEST
 
+START_TEST(a_large_held_request_leaves_most_of_the_time_to_others)
+{
+    world_init(&world, &usual);
+    world.manner = WHEN_TOLD;
+    world.holds_writes = true;
+    world.hold_ns = 5 * MS;
+    peer_open(&world, &peer);
+    peer_open(&world, &other);
+    peer_say(&other, "get a\r\n", 7);
+    await_requests(&world, &other, 1);
+    char *request = copy_of("set a 0 300000 noreply\r\n", 300000, "\r\n");
+    peer_say(&peer, request, strlen(request));
+    while (world.held < 1)
+        step(&world, &peer);
+    const uint64_t begun_ns = os_now_ns(world.os);
+    while (world.held < 5) {
+        clients_offer_held(world.clients);
+        turn(&world);
+    }
+    ck_assert_uint_ge(os_now_ns(world.os) - begun_ns, 3 * 5 * world.hold_ns);
+    complete(&world, 1);
+    await_requests(&world, &peer, 2);
+    free(request);
+}
+END_TEST
+
+START_TEST(many_words_and_long_answers_take_breaths)
+{
+    enum { WORDS = 20 * 1024 - 1 };
+    world_init(&world, &usual);
+    peer_open(&world, &peer);
+    char *words = series("$5\r\n%05d\r\n", WORDS);
+    peer_say(&peer, "*20480\r\n$3\r\nDEL\r\n", 17);
+    settle(&world, &peer);
+    expect_talk(&world, &peer, words, ":1\r\n");
+    ck_assert_uint_ge(world.breaths, 3 * WORDS / 1024); /* to split, to check and to copy */
+    free(words);
+
+    world.breaths = 0;
+    world.value_size = 4 * MIB;
+    peer_say(&peer, "GET a\r\n", 7);
+    await_size(&world, &peer, strlen("$4194304\r\n") + 4 * MIB + 2);
+    ck_assert_uint_ge(world.breaths, 4);
+}
+END_TEST
+
 START_TEST(who_is_held_comes_before_those_who_were_served)
 {
     struct peer greedy, modest;
@@ -3273,7 +3332,7 @@ START_TEST(idle_connections_hold_no_buffer)
     ck_assert_uint_eq(stats_of(&world).clients, 500);
     ck_assert_uint_eq(stats_of(&world).memory_bytes, 0);
     ck_assert_uint_eq(world.clients->pool.free_count, 1); /* all in turn had the same block */
-    ck_assert_uint_le(sizeof(struct client), 360);
+    ck_assert_uint_le(sizeof(struct client), 368);
     for (int i = 0; i < 500; i++)
         peer_close(&peers[i]);
     free(peers);
@@ -3546,6 +3605,8 @@ int main(void)
     tcase_add_test(tcase, passwords_that_cannot_be_read_again_stay_valid_and_are_logged_once);
     tcase_add_test(tcase, an_empty_line_says_nothing_of_the_protocol);
     tcase_add_test(tcase, a_held_request_comes_again_when_another_is_done);
+    tcase_add_test(tcase, a_large_held_request_leaves_most_of_the_time_to_others);
+    tcase_add_test(tcase, many_words_and_long_answers_take_breaths);
     tcase_add_test(tcase, who_is_held_comes_before_those_who_were_served);
     tcase_add_test(tcase, another_protocol_is_named_with_its_address);
     tcase_add_test(tcase, without_descriptors_connections_are_refused_politely);

@@ -251,7 +251,7 @@ static enum client_verdict hold_at_limit(struct node *node, const struct client 
 {
     if (!is_another_next(node, client)) {
         node->commits.next_write = client_request_number(client);
-        node->commits.next_write_ns = node->now_ns + NEXT_WRITE_NS;
+        node->commits.next_write_ns = client_held_until_ns(client) + NEXT_WRITE_NS;
     }
     return CLIENT_HELD;
 }
