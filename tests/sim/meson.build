@@ -73,18 +73,18 @@ foreach file : found
   endif
 endforeach
 
-# Whole runs, judged by the oracle.
+# Whole runs, judged by the oracle. `./dev test` leaves the suite 'runs' to CI.
 run_seeds = find_program('run_seeds')
 if not is_sanitized # tests/run compares such a build with a plain one
-  test('sim_determinism', run_seeds, suite: 'sim', timeout: 300, depends: sim_exe,
+  test('sim_determinism', run_seeds, suite: ['sim', 'runs'], timeout: 300, depends: sim_exe,
     args: ['--sim', sim_exe, '--twice'])
 endif
 # Takes every processor; a failure takes another minute, to be made smaller.
-test('sim_fresh_seeds', run_seeds, suite: 'sim', timeout: 300, is_parallel: false, priority: -10,
+test('sim_fresh_seeds', run_seeds, suite: ['sim', 'runs'], timeout: 300, is_parallel: false, priority: -10,
   depends: sim_exe, args: ['--sim', sim_exe, '--fresh'])
 
 # Scenarios: who fails when, and what must hold (scenarios/README.md).
 # One process, and the longest that computes: begun last, it would leave a processor idle.
-test('sim_scenarios', sim_exe, args: meson.current_source_dir() / 'scenarios', suite: 'sim',
+test('sim_scenarios', sim_exe, args: meson.current_source_dir() / 'scenarios', suite: ['sim', 'runs'],
   timeout: 600, priority: 20,
   env: {'LSAN_OPTIONS': 'print_suppressions=0:suppressions=' + meson.current_source_dir() / 'leaks.txt'})
