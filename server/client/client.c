@@ -385,6 +385,7 @@ void clients_turn(struct clients *clients, uint64_t now_ns)
     clients_accept(clients);
     clients_release_delayed(clients, now_ns);
     run_clients(clients);
+    session_memory_let_go(&clients->memory_for_sessions);
     expire_requests(clients);
     expire_stalled(clients);
     expire_lingering(clients);

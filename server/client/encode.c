@@ -2,6 +2,8 @@
 
 size_t encode_argument(const struct kv_argument *argument, uint8_t *bytes, struct steps *steps)
 {
+    if (steps != NULL)
+        steps_add(steps); /* also for an empty one */
     bytes_store(bytes, 4, argument->size);
     steps_copy(steps, bytes + 4, argument->bytes, argument->size);
     return kv_argument_size(argument->size);

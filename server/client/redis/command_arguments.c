@@ -117,10 +117,14 @@ static uint8_t *add_room(struct command_scratch *scratch, size_t size)
     return scratch->bytes + scratch->size - size;
 }
 
-static void copy(struct command_scratch *scratch, const struct kv_argument *argument)
+static inline void copy(struct command_scratch *scratch, const struct kv_argument *argument)
 {
-    (void)encode_argument(argument, add_room(scratch, kv_argument_size(argument->size)),
-                          scratch->steps);
+    uint8_t *room = add_room(scratch, kv_argument_size(argument->size));
+
+    if (scratch->size <= ENCODE_SHORT_BYTES)
+        (void)kv_argument_encode(argument, room);
+    else
+        (void)encode_argument(argument, room, scratch->steps);
 }
 
 void call_add_copy(struct command_scratch *scratch, const struct kv_argument *argument)
@@ -144,7 +148,7 @@ void call_add(struct command_scratch *scratch, const struct kv_argument *argumen
 void call_add_all(const struct command_input *input, struct command_scratch *scratch,
                   uint32_t first)
 {
-    for (uint32_t i = first; command_has(input, i); i++)
+    for (uint32_t i = first; i < input->count; i++) /* the copies count steps */
         call_add(scratch, &input->arguments[i]);
 }
 

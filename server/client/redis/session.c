@@ -10,7 +10,7 @@
 #include "server/client/redis/command_arguments.h"
 #include "server/client/redis/subscribe.h"
 
-#define BYTES_KEPT (4u << 20) /* of each part of struct session_memory, between requests */
+#define BYTES_KEPT (4u << 20) /* of each part of struct session_memory, between turns */
 
 /* -- Which protocol ---------------------------------------------------------------------------- */
 
@@ -67,6 +67,17 @@ void session_free(struct session *session)
         return;
     session_release_lists(session);
     free(session);
+}
+
+void session_memory_let_go(struct session_memory *memory)
+{
+    if (memory->scratch.capacity > BYTES_KEPT)
+        command_scratch_release(&memory->scratch);
+    if (memory->argument_capacity > BYTES_KEPT / sizeof *memory->arguments) {
+        free(memory->arguments);
+        memory->arguments = NULL;
+        memory->argument_capacity = 0;
+    }
 }
 
 void session_memory_release(struct session_memory *memory)
@@ -323,21 +334,11 @@ static enum step take(struct client *client, const uint8_t *bytes, const struct 
     return is_exec ? refuse_exec(client, error) : refuse(client, error);
 }
 
-static void let_go(struct session_memory *memory)
-{
-    if (memory->scratch.capacity > BYTES_KEPT)
-        command_scratch_release(&memory->scratch);
-    if (memory->argument_capacity > BYTES_KEPT / sizeof *memory->arguments) {
-        free(memory->arguments);
-        memory->arguments = NULL;
-        memory->argument_capacity = 0;
-    }
-}
-
 /* Refuses a request of which only the front has come. It has the same effects as any refusal of its
  * command. */
-static enum step refuse_large(struct client *client, const uint8_t *bytes,
-                              const struct resp_limits *limits, const struct resp_parsed *parsed)
+__attribute__((cold)) static enum step refuse_large(struct client *client, const uint8_t *bytes,
+                                                    const struct resp_limits *limits,
+                                                    const struct resp_parsed *parsed)
 {
     struct session *session = client->session;
     const struct command *command = NULL;
@@ -392,7 +393,6 @@ enum step session_parse(struct client *client, const uint8_t *bytes, size_t size
     case RESP_REQUEST:
         step = take(client, bytes, &parsed);
         client->session->input = NULL;
-        let_go(&client->clients->memory_for_sessions);
         break;
     case RESP_TOO_LONG:
     case RESP_TOO_LARGE:

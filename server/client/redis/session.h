@@ -87,6 +87,7 @@ struct session_memory {
     uint8_t *line; /* RESP_LINE_SIZE_MAX bytes */
     uint64_t requests;
 };
+void session_memory_let_go(struct session_memory *memory); /* frees what large requests needed */
 void session_memory_release(struct session_memory *memory);
 
 /* The first bytes of a connection determine its protocol until it is closed: RESP begins with `*`,
