@@ -62,7 +62,9 @@ void long_work_check_line(struct world *world, int slot, const char *line, size_
 {
     static const char *const troubles[] = { "peer down", "disk is slow", "commits stalled",
                                             "loop is late", "no leader known" };
+    static const char sending[] = "sending a snapshot";
 
+    world->has_sent_snapshot |= memmem(line, size, sending, sizeof sending - 1) != NULL;
     for (size_t i = 0; i < sizeof troubles / sizeof troubles[0] && world->is_untroubled; i++)
         if (memmem(line, size, troubles[i], strlen(troubles[i])) != NULL)
             trace_fail(world->trace, "L5", "without any fault, node %d says: %s", slot,

@@ -568,7 +568,7 @@ static void run_calm(struct world *world)
     world->is_untroubled = true;
     world_run_for(world, world->plan->duration_ns);
     world->is_untroubled = false;
-    if (long_work_given_up(world) != given_up)
+    if (long_work_given_up(world) != given_up && !world->has_sent_snapshot)
         trace_fail(world->trace, "L5", "without any fault, a node has given up a request");
     int leader_in_the_end = oracle_newest_leader(world->oracle, &term_in_the_end);
     if (leader < 0 || leader_in_the_end != leader || term_in_the_end != term)

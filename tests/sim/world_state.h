@@ -103,8 +103,9 @@ struct world {
     struct notice notice;
     struct random chance[FAULT_COUNT]; /* one stream for each class */
     struct random long_work;
-    bool is_untroubled;  /* a leader is elected, and nothing fails */
-    struct random other; /* restarts, the core of the end */
+    bool has_sent_snapshot; /* a node has fallen so far behind that it turns clients away */
+    bool is_untroubled;     /* a leader is elected, and nothing fails */
+    struct random other;    /* restarts, the core of the end */
     struct disturbance disturbances[DISTURBANCES_MAX];
     uint32_t wanted[STRUCK_COUNT]; /* faults that wait for a node of this role: bits of the class */
     uint64_t wanted_until[FAULT_COUNT];
