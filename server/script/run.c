@@ -16,7 +16,7 @@
 #include "server/script/state.h"
 
 #define INTERVAL_MAX ((int)SCRIPT_STEPS_A_LOOK)
-#define BYTES_BETWEEN_LOOKS (256u << 20)
+#define BYTES_BETWEEN_LOOKS (128u << 20)
 #define STEPS_A_VALUE 10
 /* Lua closes a large state for seconds. */
 #define FREES_A_BREATH 4096u

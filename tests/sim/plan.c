@@ -326,7 +326,7 @@ static void fit_windows(struct plan *plan)
         limits->peer_window_bytes = (uint32_t)carried;
 }
 
-/* A transaction of four reads has its whole answer in three quarters of OutputBytes, or it is refused. */
+/* A transaction of four reads has room for its whole answer. */
 static void fit_output(struct plan *plan)
 {
     uint32_t needed = 8 * plan->workload.value_bytes_max;

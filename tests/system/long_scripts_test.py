@@ -35,7 +35,7 @@ def a_script_works_for_seconds(build):
 def a_script_writes_any_number_of_keys(build):
     def work(site, count):
         with site.measured():
-            check(site.client.value("EVAL", WRITES + "return #redis.call('KEYS', 'key:*')", 0, count) == count, "it sees them")
+            check(site.client.value("EVAL", WRITES + "return redis.call('DBSIZE')", 0, count) == count + 1, "it sees them")
         check(site.client.value("DBSIZE") == count + 1, "and so does everybody else")
 
     at_scale(build, work, full=500_000, short=70_000, **BUSY)
