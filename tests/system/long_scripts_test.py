@@ -4,10 +4,12 @@
 import subprocess
 import time
 
-from cluster import CROWD, Settings, check, eventually, patience, run
+from cluster import CALM, CROWD, Cluster, Settings, check, eventually, patience, run
 from libraries import CLIENTS, has_laravel, has_npm
 from long_work import IS_SHORT, SECONDS, at_scale, watched
-from resp import encode
+from membership import hand_over
+from released import build_released
+from resp import Resp, encode
 
 # Behind a script of more than 5 s, which on a busy machine any may be.
 BUSY = {"allowed": ("BUSY",)}
@@ -104,6 +106,24 @@ def the_growth_of_a_script_is_what_it_has_allocated(build):
             check(answer.startswith(b"-OOM"), f"what does not fit is refused: {answer!r}")
 
 
+def a_released_node_gets_only_what_it_can_read(build):
+    released = build_released()
+    if released is None:
+        return
+    with Cluster(build, 3, CALM) as cluster:
+        old, new, other = cluster.nodes
+        old.build = released
+        cluster.start()
+        hand_over(cluster, new)
+        with Resp(old.client_port, patience(60)) as client, Resp(other.client_port, patience(60)) as killer:
+            check(client.value("EVAL", WORK + "return redis.call('INCR', 'n')", 0, 200) == 1, "its client's long script runs")
+            check(b"until all nodes are upgraded" in client.ask("EVAL", WRITES, 0, 30_000), "one that writes much is refused")
+            cluster.agree()
+            hand_over(cluster, old)
+            check(b"upgrade it" in killer.ask("SCRIPT", "KILL"), "as the leader, it refuses SCRIPT KILL")
+            check(killer.value("GET", "n") == b"1", "and reads go on")
+
+
 def program(site, *command):
     """What a program of tests/clients/ prints."""
     done = subprocess.run([command[0], CLIENTS / command[1], str(site.follower.client_port), *map(str, command[2:])],
@@ -146,5 +166,6 @@ def bullmq_removes_a_backlog(build):
 
 run(a_script_works_for_seconds, a_script_writes_any_number_of_keys, a_killed_script_leaves_nothing,
     a_script_outlives_its_client, a_script_outlives_its_leader, a_limit_ends_a_script_without_effect,
-    the_growth_of_a_script_is_what_it_has_allocated, laravel_runs_jobs_that_are_due_at_once,
-    laravel_works_a_full_store_off, bullmq_removes_a_backlog, seconds=SECONDS)
+    the_growth_of_a_script_is_what_it_has_allocated, a_released_node_gets_only_what_it_can_read,
+    laravel_runs_jobs_that_are_due_at_once, laravel_works_a_full_store_off,
+    bullmq_removes_a_backlog, seconds=SECONDS)
