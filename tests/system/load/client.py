@@ -23,8 +23,9 @@ PAUSE_SECONDS = 0.05  # before a client tries again
 # Errors that faults explain. CLOSED and UNSENT are the client's own words: for a request whose connection has ended
 # before the reply, and for one that found no connection.
 WITHOUT_EFFECT = ("CLUSTERDOWN", "LOADING", "TRYAGAIN", "NOTDONE", "OOM", "EXECABORT", "UNSENT", "BUSY",
-                  "ERR two busy leaders were lost", "ERR Script killed",
+                  "ERR two busy leaders were lost",
                   "ERR the script has taken too long")  # of the released version
+KILLED = "ERR Script killed"  # by a workload, not a fault. On a busy machine any script may be a long one
 IN_DOUBT = ("UNKNOWN", "CLOSED")
 
 _words = itertools.count()
@@ -179,7 +180,7 @@ class Connection(asyncio.Protocol):
     def _end(self, replies):
         call = self.calls.popleft()
         for error in replies:
-            if is_done(error) or error.text.startswith(call.expected):
+            if is_done(error) or error.text.startswith(call.expected) or error.text.startswith(KILLED):
                 continue
             if not error.text.startswith(WITHOUT_EFFECT + IN_DOUBT):
                 self.run.fail(Failure(f"a fault explains each error: at node {self.node.id}, {call}"))
