@@ -34,7 +34,7 @@ void node_breathe(struct node *node)
     node_service_breathe(node, now_ns);
     if (now_ns - breath->since_ns >= NODE_BUSY_MS * NODE_NS_PER_MS)
         return;
-    node_send_heartbeats(node);
+    node_send_heartbeats(node, now_ns);
     node_send_busy(node);
     peers_breathe(node->peers);
 }

@@ -461,13 +461,14 @@ void node_send(struct node *node)
     node->breath.is_allowed = may_breathe;
 }
 
-void node_send_heartbeats(struct node *node)
+void node_send_heartbeats(struct node *node, uint64_t now_ns)
 {
     for (int i = 0; i < node->raft.peer_count && node->raft.role == RAFT_LEADER; i++) {
         const struct raft_peer *peer = &node->raft.peers[i];
         if (!is_served(node, peer) || node_has_diverged(node, peer->id))
             continue;
-        const struct raft_message heartbeat = raft_busy_heartbeat(&node->raft, peer);
+        struct raft_message heartbeat = raft_busy_heartbeat(&node->raft, peer);
+        heartbeat.append.clock_ms = log_clock_ms(&node->clock, now_ns);
         peers_send(node->peers, &heartbeat, NULL);
     }
 }

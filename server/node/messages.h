@@ -79,4 +79,4 @@ void node_send_message(struct node *node, const struct raft_message *message);
  * write for each connection. */
 void node_send(struct node *node);
 /* For a breath: queues a heartbeat for each follower. */
-void node_send_heartbeats(struct node *node);
+void node_send_heartbeats(struct node *node, uint64_t now_ns);
