@@ -57,20 +57,25 @@ static size_t plain_size(const uint8_t *bytes, size_t size, bool is_ascii, const
 static void print_byte(FILE *file, uint8_t byte)
 {
     static const char short_forms[] = "\nn\rr\tt\\\\\"\"";
+    static const char digits[] = "0123456789abcdef";
 
+    (void)putc_unlocked('\\', file);
     for (const char *form = short_forms; *form != '\0'; form += 2)
         if ((uint8_t)*form == byte) {
-            (void)fprintf(file, "\\%c", form[1]);
+            (void)putc_unlocked(form[1], file);
             return;
         }
-    (void)fprintf(file, "\\x%02x", byte);
+    (void)putc_unlocked('x', file);
+    (void)putc_unlocked(digits[byte >> 4], file);
+    (void)putc_unlocked(digits[byte & 15], file);
 }
 
 static void print(FILE *file, const uint8_t *bytes, size_t size, bool is_ascii, const char *special)
 {
     while (size > 0) {
         size_t plain = plain_size(bytes, size, is_ascii, special);
-        (void)fwrite(bytes, 1, plain, file);
+        if (plain > 0)
+            (void)fwrite(bytes, 1, plain, file);
         bytes += plain;
         size -= plain;
         if (size > 0) {
