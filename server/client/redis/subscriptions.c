@@ -342,12 +342,11 @@ void clients_add_audience(const struct clients *clients, struct client_audience 
 
 #define BULK_HEAD_MAX 14 /* "$4294967295\r\n" and a NUL */
 
-static size_t put_bulk(uint8_t *to, const struct kv_argument *bytes)
+static size_t put_bulk(uint8_t *to, const struct kv_argument *bytes, struct steps *steps)
 {
     int size = snprintf((char *)to, BULK_HEAD_MAX, "$%u\r\n", bytes->size);
 
-    if (bytes->size > 0)
-        memcpy(to + size, bytes->bytes, bytes->size);
+    steps_copy(steps, to + size, bytes->bytes, bytes->size);
     memcpy(to + size + bytes->size, "\r\n", 2);
     return (size_t)size + bytes->size + 2;
 }
@@ -366,10 +365,10 @@ void subscriptions_tell(struct clients *clients, enum message_type type,
         abort();
     struct message *message = (struct message *)(void *)block->bytes;
     *message = (struct message){ .block = block, .number = ++subscriptions->number, .type = type };
-    message->size = put_bulk(message->text, channel);
+    message->size = put_bulk(message->text, channel, NULL);
     message->channel =
         (struct kv_argument){ message->text + message->size - 2 - channel->size, channel->size };
-    message->size += put_bulk(message->text + message->size, text);
+    message->size += put_bulk(message->text + message->size, text, &clients->owner.steps);
     const struct kv_argument copy = { message->text + message->size - 2 - text->size, text->size };
     if (type == MESSAGE_EVENT)
         message->key = keyspace_key_of(&message->channel, &copy);
@@ -410,7 +409,7 @@ static size_t put_head(const struct topic *topic, uint8_t *head)
 
     memcpy(head, heads[topic->kind], size);
     if (topic->kind == OF_PATTERNS)
-        size += put_bulk(head + size, &(struct kv_argument){ topic->name, topic->size });
+        size += put_bulk(head + size, &(struct kv_argument){ topic->name, topic->size }, NULL);
     return size;
 }
 
