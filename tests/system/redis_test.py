@@ -74,6 +74,11 @@ class Draw:
     def score(self):
         return self.random.choice(ODD_SCORES if self.random.random() < 0.1 else SCORES)
 
+    def weight(self):
+        """Where 0 meets an infinity, an intersection of Redis depends on which set is the smaller."""
+        score = self.score()
+        return 2 if score in (0, "-0") or "inf" in str(score) else score
+
     def bounds(self):
         ends = [self.random.choice(["-inf", "(1", 1, 0, 2]), self.random.choice(["+inf", "(3", 3, 7, "(12"])]
         if self.random.random() < 0.1:
@@ -95,7 +100,7 @@ class Draw:
     def combined(self):
         """Sorted sets, or sets, and how their scores are joined. Redis adds those of three in another order."""
         count = self.random.choice([1, 2, 2, 2, 3])
-        options = [["WEIGHTS", *(self.score() for _ in range(count))],
+        options = [["WEIGHTS", *(self.weight() for _ in range(count))],
                    ["AGGREGATE", self.random.choice(["sum", "MIN", "max", "x"] if count < 3 else ["MIN", "max"])]]
         return [count, *(self.collection(self.random.choice("zzs")) for _ in range(count)),
                 *sum(self.random.sample(options, self.random.randrange(3)) if count < 3 else options[1:], [])]
