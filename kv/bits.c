@@ -2,6 +2,7 @@
 #include <string.h>
 
 #include "kv/job.h"
+#include "kv/work.h"
 
 static uint32_t bit_at(const uint8_t *bytes, uint64_t bit)
 {
@@ -19,7 +20,7 @@ void job_get_bit(const struct kv *kv, const struct job *job)
     job_tell_number(job, bit / 8 < found.item.value_size ? bit_at(found.item.value, bit) : 0);
 }
 
-bool job_bit_changes(const struct kv_call *call, const struct kv_item *item)
+static bool bit_changes(const struct kv_call *call, const struct kv_item *item)
 {
     const uint64_t bit = (uint64_t)call->numbers[0];
 
@@ -37,9 +38,9 @@ void job_set_bit(struct kv *kv, const struct job *job)
     bool is_within = bit / 8 < old_size;
     uint64_t size = is_within ? old_size : bit / 8 + 1;
     uint32_t was = is_within ? bit_at(old.item.value, bit) : 0;
-    if (job_is_too_long(job, size))
+    if (!job_may_stretch(kv, job, old_size, size))
         return;
-    if (job_bit_changes(job->call, &old.item)) {
+    if (bit_changes(job->call, &old.item)) {
         uint8_t byte = is_within ? old.item.value[bit / 8] : 0;
         if (was != wanted)
             byte ^= (uint8_t)(0x80u >> bit % 8);
@@ -50,19 +51,27 @@ void job_set_bit(struct kv *kv, const struct job *job)
 
 /* -- Several values ---------------------------------------------------------------------------- */
 
-static void combine(uint8_t *bits, uint64_t size, const struct kv_item *item,
+static void combine_part(uint8_t *bits, const uint8_t *other, uint32_t size,
+                         enum kv_combination how)
+{
+    for (uint32_t i = 0; i < size; i++) {
+        if (how == KV_COMBINE_AND)
+            bits[i] &= other[i];
+        else if (how == KV_COMBINE_OR)
+            bits[i] |= other[i];
+        else
+            bits[i] ^= other[i];
+    }
+}
+
+static void combine(const struct kv *kv, uint8_t *bits, const struct kv_item *item,
                     enum kv_combination how)
 {
-    for (uint32_t i = 0; i < item->value_size; i++) {
-        if (how == KV_COMBINE_AND)
-            bits[i] &= item->value[i];
-        else if (how == KV_COMBINE_OR)
-            bits[i] |= item->value[i];
-        else
-            bits[i] ^= item->value[i];
+    for (uint32_t at = 0; at < item->value_size; at += PART_SIZE) {
+        const uint32_t left = item->value_size - at;
+        combine_part(bits + at, item->value + at, left < PART_SIZE ? left : PART_SIZE, how);
+        kv_step(kv, 0);
     }
-    if (how == KV_COMBINE_AND)
-        memset(bits + item->value_size, 0, size - item->value_size);
 }
 
 void job_combine_bits(struct kv *kv, const struct job *job)
@@ -71,14 +80,17 @@ void job_combine_bits(struct kv *kv, const struct job *job)
     struct kv_argument to, key;
     struct found found;
     struct keys keys = { 0 };
-    uint64_t size = 0;
+    uint64_t size = 0, shortest = UINT64_MAX, all = 0;
 
     (void)job_next_key(kv, job->call, 1, &keys, &to);
     const struct keys sources = keys;
-    while (job_next_key(kv, job->call, 1, &keys, &key))
-        if (job_find(kv, &key, &found) && found.item.value_size > size)
-            size = found.item.value_size;
-    if (job_is_too_long(job, size))
+    while (job_next_key(kv, job->call, 1, &keys, &key)) {
+        (void)job_find(kv, &key, &found);
+        size = found.item.value_size > size ? found.item.value_size : size;
+        shortest = found.item.value_size < shortest ? found.item.value_size : shortest;
+        all += found.item.value_size;
+    }
+    if (job_is_too_long(job, size) || !work_take(kv, job, all + size * WORK_BYTE))
         return;
     uint8_t *bits = job_scratch(kv, size);
     /* The neutral start: combining it with the first value gives that value, or its inverse for
@@ -87,8 +99,10 @@ void job_combine_bits(struct kv *kv, const struct job *job)
     keys = sources;
     while (job_next_key(kv, job->call, 1, &keys, &key)) {
         (void)job_find(kv, &key, &found);
-        combine(bits, size, &found.item, how);
+        combine(kv, bits, &found.item, how);
     }
+    if (how == KV_COMBINE_AND)
+        memset(bits + shortest, 0, size - shortest);
     const struct content content = { bits, (uint32_t)size, 0 };
     bool exists = job_find(kv, &to, &found);
     if (size > 0)
@@ -159,6 +173,12 @@ static struct range named_bits(const struct job *job, uint64_t size, bool is_str
                                     : in_bits(job_range(job->call, size, is_strict));
 }
 
+static void note_read(const struct kv *kv, const struct job *job, uint64_t size)
+{
+    kv_step(kv, size);
+    work_count(kv, job, size / 4);
+}
+
 void job_count_bits(const struct kv *kv, const struct job *job)
 {
     struct found found;
@@ -166,6 +186,7 @@ void job_count_bits(const struct kv *kv, const struct job *job)
     (void)job_find_first(kv, job, &found);
     struct range range = named_bits(job, found.item.value_size, true);
     job_tell_number(job, (int64_t)count_ones(found.item.value, range));
+    note_read(kv, job, range.size / 8);
 }
 
 /* As in Redis, a value counts as followed by endless zeros, unless the call gives an end. */
@@ -182,6 +203,7 @@ void job_find_bit(const struct kv *kv, const struct job *job)
     }
     struct range range = named_bits(job, found.item.value_size, false);
     uint64_t at = find_bit(found.item.value, range, wanted);
+    note_read(kv, job, (at - range.from) / 8);
     bool is_found = at < range.from + range.size;
     bool has_zeros_after = range.size > 0 && wanted == 0 && !job_has(job, KV_TO_GIVEN);
     job_tell_number(job, is_found || has_zeros_after ? (int64_t)at : -1);

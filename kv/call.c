@@ -9,6 +9,7 @@
 #include "kv/job.h"
 #include "kv/streams.h"
 #include "kv/users.h"
+#include "kv/work.h"
 
 /* -- The table of opcodes ---------------------------------------------------------------------- */
 
@@ -64,7 +65,8 @@ struct opcode {
  * key that exists. */
 #define FROM_FIRST 16
 #define OF_ONE 32
-#define OF_CHANGES 64 /* also reads the stream of changes */
+#define OF_CHANGES 64  /* also reads the stream of changes */
+#define TELLS_MUCH 128 /* its answer may be far longer than a value */
 #define MANY UINT32_MAX
 #define TIMES (KV_AT_FROM_NOW | KV_AT_UNIX)
 #define EXPIRE_IF (KV_IF_ABSENT | KV_IF_PRESENT | KV_IF_LATER | KV_IF_EARLIER)
@@ -264,7 +266,7 @@ static const struct opcode opcodes[KV_OPCODE_PLACES] = {
                               .carry_out = job_clear },
     CHANGE(SET_VERSION)   = { "cas", 3, 2, 1, 1, 1, { TIME, COUNT }, TIMES, MAKES_KEYS, cost_set,
                               .carry_out = job_set_version, .event = "$set" },
-    CHANGE(TOGETHER)      = { "exec", 3, 1, 0, 0, MANY, { COUNT }, 0, 0, cost_together,
+    CHANGE(TOGETHER)      = { "exec", 3, 1, 0, 0, MANY, { COUNT }, 0, TELLS_MUCH, cost_together,
                               .carry_out = job_together, .answer = job_together_read,
                               .is_proper = job_together_is_proper },
     CHANGE(SET_UNIX_TIME) = { NULL, 3, 1, 0, 0, 0, { ANY }, 0, 0, cost_small,
@@ -367,19 +369,22 @@ static const struct opcode opcodes[KV_OPCODE_PLACES] = {
     CHANGE(XGROUP)        = { "xgroup", 4, 2, 1, 1, 1, { CHOICE_OF_5, COUNT }, KV_MAKE_STREAM,
                               MAKES_KEYS | AFTER_KEY | OF_STREAMS, cost_change_group,
                               .carry_out = job_change_group, .is_proper = stream_is_called },
-    CHANGE(XREADGROUP)    = { "xreadgroup", 4, 4, 1, 1, MANY, { COUNT }, KV_NO_PENDING, OF_STREAMS,
-                              cost_read_group, .carry_out = job_read_group,
-                              .is_proper = stream_is_called, .event = "\0xreadgroup" },
+    CHANGE(XREADGROUP)    = { "xreadgroup", 4, 4, 1, 1, MANY, { COUNT }, KV_NO_PENDING,
+                              TELLS_MUCH | OF_STREAMS, cost_read_group,
+                              .carry_out = job_read_group, .is_proper = stream_is_called,
+                              .event = "\0xreadgroup" },
     CHANGE(XACK)          = { "xack", 4, 1, 1, 2, MANY, { 0 }, 0, AFTER_KEY | OF_STREAMS,
                               cost_remove, .carry_out = job_acknowledge,
                               .is_proper = stream_is_called, .event = "\0xack" },
     CHANGE(XCLAIM)        = { "xclaim", 4, 1, 1, 4, MANY, { COUNT, COUNT },
-                              TIMES | KV_ONLY_IDS | KV_FORCE, AFTER_KEY | OF_STREAMS, cost_claim,
+                              TIMES | KV_ONLY_IDS | KV_FORCE,
+                              TELLS_MUCH | AFTER_KEY | OF_STREAMS, cost_claim,
                               .carry_out = job_claim, .is_proper = stream_is_called,
                               .event = "\0xclaim" },
     CHANGE(XAUTOCLAIM)    = { "xautoclaim", 4, 3, 1, 1, 1, { COUNT, COUNT }, KV_ONLY_IDS,
-                              AFTER_KEY | OF_STREAMS, cost_claim, .carry_out = job_claim_idle,
-                              .is_proper = stream_is_called, .event = "\0xautoclaim" },
+                              TELLS_MUCH | AFTER_KEY | OF_STREAMS, cost_claim,
+                              .carry_out = job_claim_idle, .is_proper = stream_is_called,
+                              .event = "\0xautoclaim" },
     CHANGE(SET_USER)      = { "acl_setuser", 4, 1, 0, 1, KV_USER_WORDS_MAX + 1, { 0 }, 0, OF_USERS,
                               cost_users, .carry_out = job_set_user,
                               .is_proper = job_users_are_proper },
@@ -388,7 +393,8 @@ static const struct opcode opcodes[KV_OPCODE_PLACES] = {
                               .is_proper = job_users_are_proper },
 
     READ(GET)         = { "get", 3, 1, 1, 1, 1, { 0 }, 0, OF_STRINGS, cost_get, .answer = job_get },
-    READ(GET_MANY)    = { "mget", 3, 1, 1, 1, MANY, { 0 }, 0, 0, cost_get, .answer = job_get_many },
+    READ(GET_MANY)    = { "mget", 3, 1, 1, 1, MANY, { 0 }, 0, TELLS_MUCH, cost_get,
+                          .answer = job_get_many },
     READ(LENGTH)      = { "strlen", 3, 1, 1, 1, 1, { 0 }, 0, OF_STRINGS, cost_small,
                           .answer = job_length },
     READ(GET_RANGE)   = { "getrange", 3, 1, 1, 1, 1, { ANY, ANY }, 0, OF_STRINGS, cost_get,
@@ -427,10 +433,10 @@ static const struct opcode opcodes[KV_OPCODE_PLACES] = {
                           .answer = job_common },
     READ(HGET)        = { "hget", 4, 1, 1, 1, 1, { 0 }, 0, AFTER_KEY | OF_HASHES, cost_get_values,
                           .answer = job_get_value },
-    READ(HMGET)       = { "hmget", 4, 1, 1, 1, MANY, { 0 }, 0, AFTER_KEY | OF_HASHES,
+    READ(HMGET)       = { "hmget", 4, 1, 1, 1, MANY, { 0 }, 0, TELLS_MUCH | AFTER_KEY | OF_HASHES,
                           cost_get_values, .answer = job_get_values },
     READ(HGETALL)     = { "hgetall", 4, 1, 1, 1, 1, { 0 }, KV_ONLY_NAMES | KV_ONLY_VALUES,
-                          OF_HASHES, cost_all, .answer = job_all_fields },
+                          TELLS_MUCH | OF_HASHES, cost_all, .answer = job_all_fields },
     READ(HLEN)        = { "hlen", 4, 1, 1, 1, 1, { 0 }, 0, OF_HASHES, cost_small,
                           .answer = job_count_elements },
     READ(HSTRLEN)     = { "hstrlen", 4, 1, 1, 1, 1, { 0 }, 0, AFTER_KEY | OF_HASHES, cost_small,
@@ -438,7 +444,7 @@ static const struct opcode opcodes[KV_OPCODE_PLACES] = {
     READ(HEXISTS)     = { "hexists", 4, 1, 1, 1, 1, { 0 }, 0, AFTER_KEY | OF_HASHES, cost_small,
                           .answer = job_has_element },
     READ(HRANDFIELD)  = { "hrandfield", 4, 1, 1, 1, 1, { ANY, SIGNED },
-                          KV_TO_GIVEN | KV_WITH_VALUES, OF_HASHES, cost_some,
+                          KV_TO_GIVEN | KV_WITH_VALUES, TELLS_MUCH | OF_HASHES, cost_some,
                           .answer = job_random_elements },
     READ(HSCAN)       = { "hscan", 4, 1, 1, 0, 1, { COUNT, COUNT }, 0, AFTER_KEY | OF_HASHES,
                           cost_scan_elements, .answer = job_scan_elements },
@@ -446,15 +452,15 @@ static const struct opcode opcodes[KV_OPCODE_PLACES] = {
                           .answer = job_has_element },
     READ(SMISMEMBER)  = { "smismember", 4, 1, 1, 1, MANY, { 0 }, 0, AFTER_KEY | OF_SETS,
                           cost_numbers, .answer = job_has_elements },
-    READ(SMEMBERS)    = { "smembers", 4, 1, 1, 1, 1, { 0 }, 0, OF_SETS, cost_all,
+    READ(SMEMBERS)    = { "smembers", 4, 1, 1, 1, 1, { 0 }, 0, TELLS_MUCH | OF_SETS, cost_all,
                           .answer = job_all_members },
     READ(SCARD)       = { "scard", 4, 1, 1, 1, 1, { 0 }, 0, OF_SETS, cost_small,
                           .answer = job_count_elements },
-    READ(SRANDMEMBER) = { "srandmember", 4, 1, 1, 1, 1, { ANY, SIGNED }, KV_TO_GIVEN, OF_SETS,
-                          cost_some, .answer = job_random_elements },
+    READ(SRANDMEMBER) = { "srandmember", 4, 1, 1, 1, 1, { ANY, SIGNED }, KV_TO_GIVEN,
+                          TELLS_MUCH | OF_SETS, cost_some, .answer = job_random_elements },
     READ(SSCAN)       = { "sscan", 4, 1, 1, 0, 1, { COUNT, COUNT }, 0, AFTER_KEY | OF_SETS,
                           cost_scan_elements, .answer = job_scan_elements },
-    READ(SCOMBINE)    = { "sinter", 4, 1, 1, 1, MANY, { CHOICE_OF_3 }, 0, OF_SETS,
+    READ(SCOMBINE)    = { "sinter", 4, 1, 1, 1, MANY, { CHOICE_OF_3 }, 0, TELLS_MUCH | OF_SETS,
                           cost_combine_sets, .answer = job_combine_sets },
     READ(SINTERCARD)  = { "sintercard", 4, 1, 1, 1, MANY, { COUNT }, 0, OF_SETS, cost_combine_sets,
                           .answer = job_count_common },
@@ -462,7 +468,7 @@ static const struct opcode opcodes[KV_OPCODE_PLACES] = {
                           .answer = job_count_elements },
     READ(LINDEX)      = { "lindex", 4, 1, 1, 1, 1, { ANY }, 0, OF_LISTS, cost_one,
                           .answer = job_get_element },
-    READ(LRANGE)      = { "lrange", 4, 1, 1, 1, 1, { ANY, ANY }, 0, OF_LISTS, cost_range,
+    READ(LRANGE)      = { "lrange", 4, 1, 1, 1, 1, { ANY, ANY }, 0, TELLS_MUCH | OF_LISTS, cost_range,
                           .answer = job_get_elements },
     READ(LPOS)        = { "lpos", 4, 1, 1, 1, 2, { SIGNED, COUNT }, KV_TO_GIVEN,
                           AFTER_KEY | OF_LISTS, cost_find_equal, .answer = job_find_element,
@@ -479,32 +485,33 @@ static const struct opcode opcodes[KV_OPCODE_PLACES] = {
                           OF_SORTED, cost_small, .answer = job_count_members,
                           .is_proper = range_is_proper },
     READ(ZRANGE)      = { "zrange", 4, 3, 1, 1, 1, { ANY, ANY },
-                          KV_BY_SCORE | KV_BY_NAME | KV_AT_RIGHT | KV_WITH_VALUES, OF_SORTED,
-                          cost_range, .answer = job_get_members, .is_proper = range_is_proper },
+                          KV_BY_SCORE | KV_BY_NAME | KV_AT_RIGHT | KV_WITH_VALUES,
+                          TELLS_MUCH | OF_SORTED, cost_range,
+                          .answer = job_get_members, .is_proper = range_is_proper },
     READ(ZRANDMEMBER) = { "zrandmember", 4, 1, 1, 1, 1, { ANY, SIGNED },
-                          KV_TO_GIVEN | KV_WITH_VALUES, OF_SORTED, cost_some,
+                          KV_TO_GIVEN | KV_WITH_VALUES, TELLS_MUCH | OF_SORTED, cost_some,
                           .answer = job_random_elements },
     READ(ZSCAN)       = { "zscan", 4, 1, 1, 0, 1, { COUNT, COUNT }, 0, AFTER_KEY | OF_SORTED,
                           cost_scan_elements, .answer = job_scan_elements },
     READ(ZCOMBINE)    = { "zunion", 4, 2, 1, 1, MANY, { CHOICE_OF_3, CHOICE_OF_3 }, KV_WITH_VALUES,
-                          OF_SORTED | OF_SETS, cost_combine_sets, .answer = job_combine_sets,
-                          .is_proper = weights_are_proper },
+                          TELLS_MUCH | OF_SORTED | OF_SETS, cost_combine_sets,
+                          .answer = job_combine_sets, .is_proper = weights_are_proper },
     READ(ZINTERCARD)  = { "zintercard", 4, 1, 1, 1, MANY, { COUNT }, 0, OF_SORTED | OF_SETS,
                           cost_combine_sets, .answer = job_count_common },
     READ(XLEN)        = { "xlen", 4, 1, 1, 1, 1, { 0 }, 0, OF_CHANGES | OF_STREAMS, cost_small,
                           .answer = job_count_entries },
-    READ(XRANGE)      = { "xrange", 4, 2, 1, 1, 1, { ANY }, KV_AT_RIGHT, AFTER_KEY | OF_STREAMS,
-                          cost_get_entries, .answer = job_get_entries,
-                          .is_proper = stream_is_called },
-    READ(XREAD)       = { "xread", 4, 2, 1, 1, MANY, { COUNT }, KV_OR_IDS, OF_CHANGES | OF_STREAMS,
-                          cost_read_streams, .answer = job_read_streams,
-                          .is_proper = stream_is_called },
+    READ(XRANGE)      = { "xrange", 4, 2, 1, 1, 1, { ANY }, KV_AT_RIGHT,
+                          TELLS_MUCH | AFTER_KEY | OF_STREAMS, cost_get_entries,
+                          .answer = job_get_entries, .is_proper = stream_is_called },
+    READ(XREAD)       = { "xread", 4, 2, 1, 1, MANY, { COUNT }, KV_OR_IDS,
+                          TELLS_MUCH | OF_CHANGES | OF_STREAMS, cost_read_streams,
+                          .answer = job_read_streams, .is_proper = stream_is_called },
     READ(XINFO)       = { "xinfo", 4, 1, 1, 0, 1, { CHOICE_OF_5, COUNT }, 0,
-                          AFTER_KEY | OF_CHANGES | OF_STREAMS, cost_stream_info,
+                          TELLS_MUCH | AFTER_KEY | OF_CHANGES | OF_STREAMS, cost_stream_info,
                           .answer = job_stream_info, .is_proper = stream_is_called },
-    READ(XPENDING)    = { "xpending", 4, 1, 1, 1, 4, { COUNT, COUNT }, 0, AFTER_KEY | OF_STREAMS,
-                          cost_get_pending, .answer = job_get_pending,
-                          .is_proper = stream_is_called },
+    READ(XPENDING)    = { "xpending", 4, 1, 1, 1, 4, { COUNT, COUNT }, 0,
+                          TELLS_MUCH | AFTER_KEY | OF_STREAMS, cost_get_pending,
+                          .answer = job_get_pending, .is_proper = stream_is_called },
 };
 /* clang-format on */
 
@@ -825,6 +832,13 @@ void kv_call(struct kv *kv, const struct kv_call *call, const struct kv_listener
 
     assert(!kv->store->is_loading);
     assert(opcode->group != 0);
+    if (listener != NULL && opcode->carry_out != NULL && (opcode->traits & TELLS_MUCH) != 0 &&
+        !told_is_counted(kv->store)) {
+        const struct kv_listener counting = told_begin(kv->store, listener);
+        kv_call(kv, call, &counting);
+        told_end(kv->store);
+        return;
+    }
     if (kv_is_observed(kv->store))
         kv->store->observed = call;
     if (opcode->carry_out == NULL && listener != NULL)
@@ -832,6 +846,23 @@ void kv_call(struct kv *kv, const struct kv_call *call, const struct kv_listener
     else if (opcode->carry_out != NULL && types_fit(database, opcode, &job, &first))
         opcode->carry_out(database, &job);
     kv->store->observed = NULL;
+}
+
+/* Whether a read is within its bounds, by the store as it is. If not, answers with an error. */
+static bool may_answer(const struct kv *kv, const struct opcode *opcode, const struct job *job)
+{
+    const struct store *store = kv->store;
+
+    if (told_is_counted(store) && store->read_work >= KV_WORK_MAX) {
+        work_refuse(job, KV_BOUND_WORK);
+        return false;
+    }
+    if ((opcode->traits & TELLS_MUCH) == 0 || job->call->opcode == KV_CALL_TOGETHER)
+        return !told_is_counted(store) || told_fits(store, job, 1);
+    const uint64_t size = cost_of_answer(kv, job);
+    if (size > told_room(store)) /* to find that out may have taken a walk */
+        work_count(kv, job, told_room(store));
+    return told_fits(store, job, size);
 }
 
 void kv_ask(const struct kv *kv, const struct kv_call *call, uint64_t clock_ms,
@@ -844,7 +875,8 @@ void kv_ask(const struct kv *kv, const struct kv_call *call, uint64_t clock_ms,
     struct found first;
 
     assert(opcode->group != 0 && !kv_call_changes(call));
-    if (types_fit(database, opcode, &job, &first))
+    if (listener != NULL && types_fit(database, opcode, &job, &first) &&
+        may_answer(database, opcode, &job))
         opcode->answer(database, &job);
 }
 
@@ -862,7 +894,6 @@ void kv_call_cost(const struct kv *kv, const struct kv_call *call, const struct 
     (void)(kv_call_next(call, &offset, &estimate.key) &&
            kv_call_next(call, &offset, &estimate.second));
     *cost = (struct kv_cost){
-        .moved = call->arguments_size + (uint64_t)call->count * JOB_KEY_WORK,
         .takes = call->opcode == KV_CALL_RENAME || call->opcode == KV_CALL_MOVE ||
                  call->opcode == KV_CALL_SWAP,
     };

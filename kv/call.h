@@ -178,9 +178,7 @@
  *     RANDOM         ; a random number -> a key or null
  *     SCAN           [pattern…] (the first one, and one of the others); cursor, about how many; NO_STRINGS OF_TYPE -> array: cursor as
  *                    bytes, array of keys
- *     FIND           pattern… (as SCAN) -> array of keys. KV_TOO_MANY if the store has more than
- *                    KV_FIND_KEYS_MAX keys (dead ones included), if more than 16 MiB of keys match,
- *                    or if the pattern takes too long. SCAN does the same in parts
+ *     FIND           pattern… (as SCAN) -> array of keys. SCAN does the same in parts
  *     VERSION        key… -> array of their versions; 0: no such key
  *     GET_VERSION    key -> array: value, version, ms left (-1: never expires); null: no such key
  *     ENCODING       key -> Redis's name for the encoding: int, embstr or raw; null: no such key
@@ -433,7 +431,6 @@ enum kv_stream_info {
 };
 enum kv_common { KV_COMMON_BYTES, KV_COMMON_SIZE, KV_COMMON_MATCHES, KV_COMMON_MATCHES_AND_SIZES };
 
-#define KV_FIND_KEYS_MAX 65536
 /* Of KV_CALL_PUBLISH: the work for a message depends on it, since nodes compare it with patterns. */
 #define KV_CHANNEL_SIZE_MAX 1024
 /* Of the names of groups and consumers. */
@@ -484,7 +481,7 @@ enum kv_error {
     KV_NO_KEY,
     KV_BAD_TIME,           /* the expiry is invalid or out of range */
     KV_OTHER_VERSION,      /* `number`: the key's version; 0: no such key */
-    KV_TOO_MANY,           /* KV_CALL_FIND; KV_CALL_SCAN if one key takes too many steps */
+    KV_TOO_MANY,           /* a pattern takes too many steps for one key or element */
     KV_WRONG_TYPE,         /* the call is about values of another type */
     KV_FIELD_NOT_A_NUMBER, /* as the first two, of a field of a hash */
     KV_FIELD_NOT_A_DECIMAL,
@@ -501,8 +498,15 @@ enum kv_error {
     KV_GROUP_EXISTS,
     KV_NO_STREAM,  /* KV_CALL_XGROUP */
     KV_IS_CHANGES, /* the stream of changes (kv/changes.h): only some calls read it */
-    KV_TOO_MUCH,   /* a search has reached JOB_SEARCH_WORK_MAX: nothing has changed */
+    KV_TOO_MUCH,   /* `number`: enum kv_bound. Nothing has changed */
     KV_ERROR_COUNT
+};
+
+/* What a call has reached. Nodes send these numbers to each other. */
+enum kv_bound {
+    KV_BOUND_OLD_SEARCH, /* of a search in a list, below level 5 */
+    KV_BOUND_WORK,       /* KV_WORK_MAX */
+    KV_BOUND_ANSWER,     /* kv_limits.answer_max */
 };
 
 /* One piece of a call's answer. */
@@ -637,32 +641,37 @@ bool kv_call_meets_ended(const struct kv *kv, const struct kv_call *call, uint64
 /* The memory of a pending entry of a consumer group, at most. */
 #define KV_PENDING_BYTES 96u
 
+/* Calls that are guessed to be this much work together, about 8 ms, may share an entry: none is then
+ * refused for the work of the others. */
+#define KV_BATCH_WORK (UINT64_C(1) << 23)
+
 /* What writes under way may leave: their longest value, by how many bytes the store grows, and
  * whether values may have other keys by then. */
 struct kv_pending {
     uint32_t longest;
     bool takes;
     uint64_t grown;
-    uint64_t given;   /* entries of streams that they give to consumers */
-    uint32_t element; /* the longest that they add to a collection */
-    uint64_t added,
-        collection; /* the sum of the first in struct kv_cost, the largest of the second */
-    bool is_exact;  /* the call will find the store as it is now, as in a draft */
+    uint64_t given;             /* entries of streams that they give to consumers */
+    uint32_t element;           /* the longest that they add to a collection */
+    uint64_t added, collection; /* the sums of those in struct kv_cost */
+    bool is_exact;              /* the call will find the store as it is now, as in a draft */
 };
-/* Upper bounds for the cost of a call, to be checked before it enters the log. `pending` NULL: no
+/* Upper bounds for the cost of a call, for a leader that has to find room for it. `pending` NULL: no
  * write is under way. The bounds of several calls can be added up (kv/cost.c). */
 struct kv_cost {
-    uint64_t grown; /* bytes by which the store may grow */
-    uint64_t moved; /* bytes copied or read */
-    /* Bytes of the answer, unless writes under way rename a collection, or change which entries of a
-     * long stream are told, and those are longer (stream_tells_entries()). */
+    uint64_t grown; /* bytes by which the store may grow, if only while the call runs */
+    /* No bound, but a guess at its work (kv/work.h), by which to put calls into entries. */
+    uint64_t work;
+    /* Bytes of the answer, unless writes under way change which entries of a long stream are told, and
+     * those are longer (stream_tells_entries()). Beyond kv_limits.answer_max, all bounds may be too low. */
     uint64_t told;
     uint64_t given;      /* entries that it may give to a consumer, of those that there are now */
     uint64_t added;      /* bytes by which it may make the pages of a collection larger */
-    uint64_t collection; /* the pages of a collection that it may store under another key */
+    uint64_t collection; /* the weight of elements that it may bring to another key (kv/cost.c) */
     uint64_t pending;    /* bytes of pending entries and consumers, which `grown` leaves out */
     uint32_t longest;    /* the longest value that it may write */
     uint32_t element;    /* the longest that it may add to a collection */
+    uint32_t sources;    /* keys whose values it copies */
     /* What it adds comes with making room or taking rights away, so a full store has a reserve for it.
      * That holds for `pending` in any case. */
     bool uses_reserve;
@@ -670,5 +679,8 @@ struct kv_cost {
 };
 void kv_call_cost(const struct kv *kv, const struct kv_call *call, const struct kv_pending *pending,
                   struct kv_cost *cost);
+/* By how much calls with so many `sources` may grow the store because of writes before them, whose
+ * `collection` and `added` sum up to `weight`. */
+uint64_t kv_cost_of_copies(uint64_t sources, uint64_t weight);
 /* Adds the cost of a call to the sum of those before it in the same entry. */
 void kv_cost_add(struct kv_cost *sum, const struct kv_call *call, const struct kv_cost *cost);

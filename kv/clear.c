@@ -40,7 +40,8 @@ void kv_empty_slot(struct kv *kv, uint32_t slot)
 
 static void remove_all(struct kv *kv)
 {
-    for (uint32_t slot = 0; slot < KV_SLOTS; slot++)
+    kv_step(kv, KV_SLOTS * sizeof(struct slot) / 8);
+    for (uint32_t slot = 0; kv->keys > 0; slot++)
         kv_empty_slot(kv, slot);
 }
 

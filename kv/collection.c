@@ -14,7 +14,12 @@
 #define SWEEP 4u       /* elements of the index that each change looks at */
 #define CUT_NOW 64u    /* members that are cut out of the index at once */
 #define INDEX_NOW 512u /* members that are indexed anew at once if most of the index is stale */
-#define CACHED_BYTES (32u << 20)
+
+/* Each function that finds, changes or passes an element counts that as a step (kv/memory.h). */
+static void step(const struct collection *collection, size_t size)
+{
+    memory_step_bytes(&collection->elements.pages->memory, size);
+}
 
 /* -- Elements ---------------------------------------------------------------------------------- */
 
@@ -282,26 +287,6 @@ uint32_t collection_copied_max(const struct collection *collection)
     return (page_at(tree->pages, tree->root.page)->level + 2u) * SLAB_BLOCK_MAX * trees;
 }
 
-/* Of each tree, a leaf and the pages above it, but for the two at the top: they are in the processor's
- * caches. Lists and streams grow at their ends. If all of the tree is in the caches, the first change
- * is no more work than a key, and an entry of the log has only so many commands. */
-uint64_t collection_change_work(const struct collection *collection, uint64_t added, uint64_t count)
-{
-    static const uint32_t trees[] = {
-        [KV_TYPE_SET] = 1, [KV_TYPE_HASH] = 1, [KV_TYPE_SORTED_SET] = 2, [KV_TYPE_STREAM] = 0
-    };
-    const struct tree *tree = &collection->elements;
-    if (count == 0 ||
-        (!collection->is_large && collection->packed_size + added <= COLLECTION_PACKED_MAX))
-        return 0;
-    const uint32_t level = collection->is_large ? page_at(tree->pages, tree->root.page)->level : 0;
-    const uint64_t each =
-        (uint64_t)trees[collection->type] * (level < 3 ? 2 : level - 1) * SLAB_BLOCK_MAX;
-    if (tree->root.bytes > CACHED_BYTES)
-        return count * each;
-    return (count - 1) * each + (collection->type == KV_TYPE_SORTED_SET ? each / 2 : 0);
-}
-
 /* -- Changing packed elements ------------------------------------------------------------------ */
 
 /* An element in packed form, if it is short enough. */
@@ -557,6 +542,7 @@ static void finish(struct collection *collection)
 bool collection_look_up(const struct collection *collection, const struct kv_argument *name,
                         struct lookup *lookup)
 {
+    step(collection, name->size);
     if (!collection->is_large) {
         const struct span span = packed_find(collection, name, &lookup->old);
         lookup->from = span.from;
@@ -631,6 +617,7 @@ void collection_at(const struct collection *collection, uint32_t place, struct e
                                ? tree_at(&collection->elements, place)
                                : collection->packed + packed_at(collection, place, 0).from;
     (void)read_element(collection, bytes, element);
+    step(collection, element->name.size);
 }
 
 /* Removes members that are about to be cut out from the index. */
@@ -647,6 +634,7 @@ static void cut_from_index(struct collection *collection, uint32_t from, uint32_
 
 void collection_cut(struct collection *collection, uint32_t from, uint32_t count)
 {
+    step(collection, 8 * PAGE_SIZE_MAX); /* pages are hashed anew */
     if (!collection->is_large) {
         struct span span = packed_at(collection, from, count);
         packed_replace(collection, &span, &nothing);
@@ -662,6 +650,7 @@ static void list_put(struct collection *list, uint32_t place, uint32_t removed,
                      const struct kv_argument *element)
 {
     assert(list->type == KV_TYPE_LIST);
+    step(list, 0);
     if (!list->is_large) {
         struct span span = packed_at(list, place, removed);
         if (packed_put(list, &span, &(struct element){ .name = *element }))
@@ -718,6 +707,7 @@ void collection_walk(struct walk *walk, const struct collection *collection, uin
         walk->bytes = collection->packed;
         walk->count = tree_offsets(walk->tree, walk->bytes, collection->packed_size, walk->offsets);
     }
+    memory_steps(&walk->tree->pages->memory, walk->count);
     walk->place = is_backwards ? from + count - 1 : from;
     walk->left = count;
     walk->is_backwards = is_backwards;
@@ -732,9 +722,12 @@ bool collection_next(struct walk *walk, struct element *element)
         walk->bytes = leaf.bytes;
         walk->first = leaf.first;
         walk->count = tree_offsets(walk->tree, leaf.bytes, leaf.size, walk->offsets);
+        memory_steps(&walk->tree->pages->memory, walk->count);
     }
     const uint8_t *bytes = walk->bytes + walk->offsets[walk->place - walk->first];
     (void)read_element(walk->collection, bytes, element);
+    if (element->name.size > MEMORY_STEP_BYTES)
+        step(walk->collection, element->name.size);
     walk->place += walk->is_backwards ? UINT32_MAX : 1;
     walk->left--;
     return true;

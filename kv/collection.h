@@ -111,12 +111,8 @@ uint64_t collection_bytes(const struct collection *collection);
 uint64_t collection_bytes_before(const struct collection *collection, uint32_t place);
 /* No element is longer than this in packed form. Nodes may differ in how much too high it is. O(1). */
 uint32_t collection_longest(const struct collection *collection);
-/* For kv_call_cost(): how much more memory one change may take if others hold the pages too; and how
- * many bytes `count` changes of one command read or copy, without what many changes share, if all add
- * `added` bytes. Both O(1). */
+/* For kv_call_cost(): how much more memory one change may take if others hold the pages too. O(1). */
 uint32_t collection_copied_max(const struct collection *collection);
-uint64_t collection_change_work(const struct collection *collection, uint64_t added,
-                                uint64_t count);
 /* The memory that an element takes besides its packed size. In a sorted set it takes both twice. */
 #define COLLECTION_ELEMENT_BYTES 32u
 

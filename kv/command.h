@@ -23,7 +23,7 @@
 #define KV_KEY_SIZE_MAX UINT16_MAX
 #define KV_VALUE_SIZE_MAX (64u << 20)
 #define KV_CALL_SIZE_MAX (256u << 20) /* the value of a KV_CALL */
-#define KV_DATABASES 16 /* of a store; calls name one of them */
+#define KV_DATABASES 16               /* of a store; calls name one of them */
 /* One more, for users (kv/users.h), which no call names. */
 #define KV_USERS KV_DATABASES
 #define KV_ALL_DATABASES (KV_DATABASES + 1)

@@ -11,6 +11,7 @@
 #include <string.h>
 
 #include "kv/job.h"
+#include "kv/work.h"
 
 /* The maximum number of pairs (i, j): as many as Redis allows with a limit of 1 MiB. Comparing them
  * takes far less than 1 ms. It follows that the shorter value has less than 512 bytes. */
@@ -154,6 +155,8 @@ void job_common(const struct kv *kv, const struct job *job)
     common.a_size = a.item.value_size;
     common.b_size = b.item.value_size;
     compare(&common);
+    kv_step(kv, (size_t)WORK_BYTE * common.a_size * common.b_size);
+    work_count(kv, job, (uint64_t)WORK_BYTE * common.a_size * common.b_size);
     if (job->call->numbers[1] == KV_COMMON_BYTES)
         tell_sequence(job, &common);
     else if (job->call->numbers[1] == KV_COMMON_SIZE)

@@ -1,21 +1,26 @@
-/* Upper bounds for the cost of a call before it enters the log, from the sizes of the keys that it
- * names.
+/* Upper bounds for the memory that a call takes and for the size of its answer, from the sizes of the
+ * keys that it names; and a guess at its work, which is bounded only when it runs (kv/work.h).
  *
  * The bounds also hold for a sequence of calls under way, although each is computed from the store
  * as it is now. The store never grows by more than the sum of their bounds: an appended byte is
  * counted by the call that appends it, and a value of n bytes by the first call that makes it that
- * long. */
+ * long.
+ *
+ * Calls under way may also bring elements to a key: by RENAME, COPY, SUNIONSTORE and the like. Each
+ * such element is now in a key that one of them names, or is added by one. So a key then holds no
+ * more than it has, and the sums of their `collection` and `added`. These are weights: the bytes of
+ * the elements, and JOB_WEIGHT_BYTES for each. Such a bound may be far too high, so it is a reason
+ * to wait for those calls, and never to refuse. */
 #include "kv/decimal.h"
 #include "kv/groups.h"
 #include "kv/users.h"
+#include "kv/work.h"
 
 /* The memory of an item besides key and value: its header, its links, and its place in the heap of
  * expiries. */
 #define ITEM_BYTES 96u
-/* The work to visit an item during a search. */
-#define SEARCH_WORK 256u
-/* The work to look for a member in another set. */
-#define MEMBER_WORK 64u
+/* The same of an expiry alone. */
+#define EXPIRY_BYTES 32u
 /* The size of an answer with an element, besides its bytes: a pair, a name, a value. */
 #define ELEMENT_TOLD (3 * JOB_ANSWER_BYTES)
 /* If no answer with some elements is longer than this, their collection is not looked up. */
@@ -30,6 +35,8 @@
 #define TABLES_SIZE (KV_SLOTS * sizeof(struct slot))
 /* If no value is longer than this, the length of a single value is not looked up. */
 #define SMALL_VALUE 256u
+/* The calls of a transaction are counted as steps so many at a time. */
+#define STEP_CALLS 16u
 
 static uint64_t larger(uint64_t a, uint64_t b)
 {
@@ -75,7 +82,6 @@ static void tells(const struct estimate *estimate, uint64_t size)
 
 /* -- A function for each kind of call ---------------------------------------------------------- */
 
-/* New values are arguments, which are already counted as moved. */
 void cost_set(const struct estimate *estimate)
 {
     const struct kv_call *call = estimate->call;
@@ -89,18 +95,6 @@ void cost_set(const struct estimate *estimate)
     }
 }
 
-/* Whether the call costs no more than what it changes: it does so from the second change in
- * place on. If the value is written as a whole before, that was at least as much work as the copy.
- * Its room to grow, up to an eighth, is not counted. */
-static bool is_in_place(const struct estimate *estimate)
-{
-    struct found found;
-
-    return (estimate->call->options & KV_IN_PARTS) != 0 &&
-           job_find(estimate->kv, &estimate->key, &found) && found.item.in_parts &&
-           found.item.keeper == NULL;
-}
-
 /* For a call that rebuilds a value: `added` bytes longer, and `size` bytes long if that is more
  * than now. */
 static void remakes(const struct estimate *estimate, uint64_t added, uint64_t size)
@@ -110,10 +104,7 @@ static void remakes(const struct estimate *estimate, uint64_t added, uint64_t si
 
     size = larger(smaller(size, value_max), size_then(estimate, key));
     estimate->cost->grown += smaller(added, value_max) + key->size + ITEM_BYTES;
-    const uint64_t parts =
-        estimate->call->opcode == KV_CALL_CHANGE_FIELDS ? estimate->call->count - 1 : 1;
-    estimate->cost->moved +=
-        2 * (is_in_place(estimate) ? smaller(size, added + parts * PART_SIZE) : size);
+    estimate->cost->work = smaller(added, value_max) * WORK_BYTE;
     leaves(estimate, size);
     tells(estimate, 0);
 }
@@ -136,29 +127,14 @@ void cost_set_range(const struct estimate *estimate)
     stretches(estimate, (uint64_t)estimate->call->numbers[0] + estimate->second.size);
 }
 
-/* Whether the call is sure to write nothing. A value is copied by its first change only: each call
- * before that one would be charged the copy again. */
-static bool leaves_as_is(const struct estimate *estimate,
-                         bool (*changes)(const struct kv_call *call, const struct kv_item *item))
-{
-    struct found found;
-
-    return estimate->pending.is_exact && job_find(estimate->kv, &estimate->key, &found) &&
-           !changes(estimate->call, &found.item);
-}
-
 void cost_set_bit(const struct estimate *estimate)
 {
-    if (leaves_as_is(estimate, job_bit_changes))
-        tells(estimate, 0);
-    else
-        stretches(estimate, (uint64_t)estimate->call->numbers[0] / 8 + 1);
+    stretches(estimate, (uint64_t)estimate->call->numbers[0] / 8 + 1);
 }
 
 void cost_change_fields(const struct estimate *estimate)
 {
-    if (!leaves_as_is(estimate, job_fields_change))
-        stretches(estimate, job_fields_end(estimate->call));
+    stretches(estimate, job_fields_end(estimate->call));
     estimate->cost->told += (uint64_t)estimate->call->count * JOB_ANSWER_BYTES;
 }
 
@@ -170,22 +146,29 @@ void cost_add(const struct estimate *estimate)
     tells(estimate, DECIMAL_PRINTED_MAX);
 }
 
-/* A long value stays where it is. The memory for a new expiry is not counted, because expiring
- * keys is a way to make room. */
+/* Whether the call may give an expiry to a key that has none. */
+static bool may_add_expiry(const struct estimate *estimate)
+{
+    struct found found;
+
+    if (estimate->call->numbers[0] <= 0)
+        return false;
+    return !estimate->pending.is_exact ||
+           (job_find(estimate->kv, &estimate->key, &found) && found.item.expires_ms == 0);
+}
+
+/* A long value stays where it is. To let keys expire is a way to make room. */
 void cost_expire(const struct estimate *estimate)
 {
-    uint64_t size = size_then(estimate, &estimate->key);
-    estimate->cost->moved += 2 * smaller(size, PART_SIZE);
-    leaves(estimate, size);
+    estimate->cost->grown = may_add_expiry(estimate) ? EXPIRY_BYTES : 0;
+    estimate->cost->uses_reserve = true;
+    leaves(estimate, size_then(estimate, &estimate->key));
     tells(estimate, 0);
 }
 
-/* The value is read, or copied. */
 void cost_pass(const struct estimate *estimate)
 {
-    uint64_t size = size_then(estimate, &estimate->key);
-    estimate->cost->moved += 2 * size;
-    leaves(estimate, size);
+    estimate->cost->work = size_then(estimate, &estimate->key) / 4;
     tells(estimate, 0);
 }
 
@@ -195,26 +178,55 @@ void cost_get_expire(const struct estimate *estimate)
     estimate->cost->told += size_then(estimate, &estimate->key);
 }
 
-/* The pages of the collection at the first key, if that has not grown by then. Writes under way may
- * put another one there. */
-static uint64_t pages_then(const struct estimate *estimate)
+/* An element has a byte at least. */
+static uint64_t weight_of_bytes(uint64_t bytes)
 {
+    return bytes * (1 + JOB_WEIGHT_BYTES);
+}
+
+static uint64_t weight_of(const struct kv_item *item)
+{
+    const struct collection_value value = kv_collection_of(item);
+    const struct collection_sums sums = collection_sums(&value);
+
+    if (item->is_large)
+        return sums.bytes + (uint64_t)sums.count * JOB_WEIGHT_BYTES;
+    return item->type == KV_TYPE_STRING ? 0 : weight_of_bytes(item->value_size);
+}
+
+uint64_t kv_cost_of_copies(uint64_t sources, uint64_t weight)
+{
+    return work_times(sources, PAGES_FACTOR * weight);
+}
+
+/* For a call that copies what `count` keys hold by then. Returns by how much that may grow the store
+ * beyond what they hold now. */
+static uint64_t copies(const struct estimate *estimate, uint32_t count)
+{
+    const struct kv_pending *pending = &estimate->pending;
+
+    estimate->cost->sources = count;
+    return kv_cost_of_copies(count, pending->collection + pending->added);
+}
+
+/* For a call that gives the value of the first key another key. Returns its item. */
+static struct kv_item passes_key(const struct estimate *estimate)
+{
+    const uint64_t size = size_then(estimate, &estimate->key);
     struct found found;
 
     (void)job_find(estimate->kv, &estimate->key, &found);
-    return larger(kv_pages_size(estimate->kv, &found.item), estimate->pending.collection);
-}
-
-static void passes_key(const struct estimate *estimate)
-{
-    estimate->cost->collection = pages_then(estimate);
-    cost_pass(estimate);
+    estimate->cost->collection = weight_of(&found.item);
+    estimate->cost->work = size * WORK_BYTE;
+    leaves(estimate, size);
+    tells(estimate, 0);
+    return found.item;
 }
 
 /* A key is often renamed to be worked off, or to replace another. */
 void cost_rename(const struct estimate *estimate)
 {
-    passes_key(estimate);
+    (void)passes_key(estimate);
     estimate->cost->grown = larger(estimate->second.size, estimate->key.size) - estimate->key.size;
     estimate->cost->uses_reserve = true;
 }
@@ -222,9 +234,11 @@ void cost_rename(const struct estimate *estimate)
 /* A large collection shares its pages with the copy, but counts twice (kv_stats). */
 void cost_copy(const struct estimate *estimate)
 {
-    passes_key(estimate);
-    estimate->cost->grown = size_then(estimate, &estimate->key) + estimate->second.size +
-                            ITEM_BYTES + estimate->cost->collection + estimate->pending.added;
+    const struct kv_item item = passes_key(estimate);
+
+    estimate->cost->work += estimate->cost->collection / 2;
+    estimate->cost->grown = estimate->cost->longest + estimate->second.size + ITEM_BYTES +
+                            kv_pages_size(estimate->kv, &item) + copies(estimate, 1);
 }
 
 /* The answer has whole values. */
@@ -233,11 +247,8 @@ static void tells_values(const struct estimate *estimate)
     struct kv_argument key;
     size_t offset = 0;
 
-    while (kv_call_next(estimate->call, &offset, &key)) {
-        uint64_t size = size_then(estimate, &key);
-        estimate->cost->moved += size;
-        tells(estimate, size);
-    }
+    while (kv_call_next(estimate->call, &offset, &key))
+        tells(estimate, size_then(estimate, &key));
 }
 
 void cost_get(const struct estimate *estimate)
@@ -264,10 +275,11 @@ void cost_combine(const struct estimate *estimate)
 
     while (kv_call_next(estimate->call, &offset, &key)) {
         uint64_t size = size_then(estimate, &key);
-        estimate->cost->moved += 2 * size;
+        estimate->cost->work += size;
         longest = larger(longest, size);
     }
-    estimate->cost->moved += 2 * longest;
+    estimate->cost->work += longest * WORK_BYTE;
+    estimate->cost->sources = 1; /* only the longest counts */
     estimate->cost->grown += longest + to->size + ITEM_BYTES;
     leaves(estimate, longest);
     tells(estimate, 0);
@@ -279,7 +291,7 @@ static void searches(const struct estimate *estimate, uint64_t keys_max, uint64_
     uint64_t keys = smaller(estimate->kv->keys, keys_max);
     uint64_t bytes = smaller(keys * estimate->kv->store->key_size_max, bytes_max);
 
-    estimate->cost->moved += keys * SEARCH_WORK + bytes;
+    estimate->cost->work = keys * WORK_LOOK;
     estimate->cost->told += keys * JOB_ANSWER_BYTES + bytes;
     tells(estimate, JOB_ANSWER_BYTES); /* the cursor */
 }
@@ -293,26 +305,26 @@ void cost_scan(const struct estimate *estimate)
 
 void cost_find(const struct estimate *estimate)
 {
-    searches(estimate, KV_FIND_KEYS_MAX, FIND_BYTES_MAX);
+    searches(estimate, UINT32_MAX, UINT64_MAX);
 }
 
 void cost_random(const struct estimate *estimate)
 {
-    estimate->cost->moved += TABLES_SIZE;
     tells(estimate, estimate->kv->store->key_size_max);
 }
 
+/* Its work is the size of the tables. */
 void cost_clear(const struct estimate *estimate)
 {
     uint64_t databases = estimate->call->numbers[0] == 0 ? 1 : estimate->kv->store->database_count;
 
-    estimate->cost->moved += 2 * databases * TABLES_SIZE; /* or a few keys, deleted one by one */
+    estimate->cost->work = databases * TABLES_SIZE;
     tells(estimate, 0);
 }
 
 void cost_common(const struct estimate *estimate)
 {
-    estimate->cost->moved += COMMON_WORK;
+    estimate->cost->work = COMMON_WORK;
     tells(estimate, COMMON_TOLD_MAX);
 }
 
@@ -332,8 +344,9 @@ void cost_swap(const struct estimate *estimate)
     const int64_t *numbers = estimate->call->numbers;
 
     estimate->cost->collection =
-        larger(kv_database(estimate->kv, (uint32_t)numbers[0])->pages_bytes,
-               kv_database(estimate->kv, (uint32_t)numbers[1])->pages_bytes);
+        weight_of_bytes(COLLECTION_PACKED_MAX +
+                        larger(kv_database(estimate->kv, (uint32_t)numbers[0])->pages_bytes,
+                               kv_database(estimate->kv, (uint32_t)numbers[1])->pages_bytes));
     leaves(estimate, estimate->kv->store->value_size_max);
     adds_element(estimate, estimate->kv->store->element_size_max);
     tells(estimate, 0);
@@ -354,12 +367,20 @@ static void open_key(const struct estimate *estimate, const struct kv_argument *
     job_open_key(estimate->kv, &(struct job){ .call = estimate->call }, key, opened);
 }
 
+/* What each element takes in an answer besides its bytes. */
+static uint64_t told_besides(const struct opened *opened)
+{
+    const enum kv_type type = opened->elements.type;
+
+    return type == KV_TYPE_LIST || type == KV_TYPE_SET ? JOB_ANSWER_BYTES : ELEMENT_TOLD;
+}
+
 static struct measured measure_opened(const struct opened *opened)
 {
     const uint64_t count = collection_count(&opened->elements);
     const uint64_t bytes = collection_bytes(&opened->elements);
 
-    return (struct measured){ count, bytes, bytes + ELEMENT_TOLD * count,
+    return (struct measured){ count, bytes, bytes + told_besides(opened) * count,
                               collection_longest(&opened->elements) };
 }
 
@@ -385,7 +406,7 @@ static uint64_t size_at(const struct opened *opened, struct range range)
 
 static uint64_t told_at(const struct opened *opened, struct range range)
 {
-    return size_at(opened, range) + ELEMENT_TOLD * range.size;
+    return size_at(opened, range) + told_besides(opened) * range.size;
 }
 
 /* The longest element that any collection may have when the call is carried out. */
@@ -398,34 +419,36 @@ static uint64_t longest_of_all(const struct estimate *estimate)
 static uint64_t size_of_any(const struct estimate *estimate, const struct measured *now,
                             uint64_t count)
 {
-    const uint64_t longest = estimate->pending.takes ? longest_of_all(estimate) : now->longest;
+    const bool may_be_other = estimate->pending.takes || estimate->pending.collection > 0;
+    const uint64_t longest = may_be_other ? longest_of_all(estimate) : now->longest;
 
     count = smaller(count, UINT32_MAX);
     const uint64_t old = smaller(count * longest, now->bytes);
-    return smaller(count * longest_of_all(estimate), old + estimate->pending.grown);
+    return smaller(count * longest_of_all(estimate), old + cost_unknown(estimate));
+}
+
+/* What writes under way may add to an answer with all elements of a key. */
+static uint64_t told_unknown(const struct estimate *estimate)
+{
+    return estimate->pending.grown +
+           estimate->pending.collection * (ELEMENT_TOLD / JOB_WEIGHT_BYTES);
 }
 
 static uint64_t told_by_any(const struct estimate *estimate, const struct measured *now,
                             uint64_t count)
 {
     return smaller(size_of_any(estimate, now, count) + ELEMENT_TOLD * smaller(count, UINT32_MAX),
-                   now->told + estimate->pending.grown);
+                   now->told + told_unknown(estimate));
 }
 
-/* An entry ends before this anyway. So no command is refused because it changes many elements. */
-#define CHANGES_WORK_MAX (4u << 20)
-
-uint64_t cost_changes(const struct estimate *estimate, uint64_t count)
+/* The memory for a change of `count` elements, whose pages are copied if others hold them. */
+static uint64_t size_copied(const struct estimate *estimate, uint64_t count)
 {
-    const struct store *store = estimate->kv->store;
     struct opened opened;
 
-    open_key(estimate, &estimate->key, &opened);
-    estimate->cost->moved +=
-        smaller(collection_change_work(&opened.elements, estimate->call->arguments_size, count),
-                CHANGES_WORK_MAX);
-    if (!store->is_saving && estimate->kv->items.pages->shared == 0)
+    if (!estimate->kv->store->is_saving && estimate->kv->items.pages->shared == 0)
         return 0;
+    open_key(estimate, &estimate->key, &opened);
     return smaller(count * collection_copied_max(&opened.elements),
                    2 * kv_pages_size(estimate->kv, &opened.found.item));
 }
@@ -442,9 +465,7 @@ static void puts_elements(const struct estimate *estimate, uint64_t changed)
 {
     const struct kv_call *call = estimate->call;
 
-    if (changed < call->count) /* one key, and one look for each element */
-        estimate->cost->moved -= (call->count - changed) * JOB_KEY_WORK;
-    estimate->cost->grown = cost_changes(estimate, changed) + call->arguments_size + ITEM_BYTES +
+    estimate->cost->grown = size_copied(estimate, changed) + call->arguments_size + ITEM_BYTES +
                             DECIMAL_PRINTED_MAX + (uint64_t)call->count * COLLECTION_ELEMENT_BYTES;
     estimate->cost->added = PAGES_FACTOR * (call->arguments_size + DECIMAL_PRINTED_MAX);
     leaves(estimate, COLLECTION_PACKED_MAX);
@@ -488,18 +509,11 @@ void cost_users(const struct estimate *estimate)
     if (call->opcode == KV_CALL_SET_USER && !switches_off(estimate))
         estimate->cost->grown = call->arguments_size + (uint64_t)call->count * ITEM_BYTES;
     estimate->cost->uses_reserve = true;
-    estimate->cost->moved += (uint64_t)call->count * KV_USER_RIGHTS_MAX;
     tells(estimate, 0);
 }
 
-/* The work to find and cut out a run of pending entries (7 µs), and how many runs are counted: those are too
- * much work already. */
-#define RUN_WORK 4096u
-#define RUNS_COUNTED ((64u << 20) / RUN_WORK)
-
-/* The work for what goes one by one: the consumers of a group, or the runs of entries that are pending
- * at a consumer. */
-static uint64_t gone_with(const struct estimate *estimate)
+/* The work of what goes one by one: the consumers of a group, or what is pending at a consumer. */
+static uint64_t work_to_drop(const struct estimate *estimate)
 {
     const struct job job = { .call = estimate->call };
     struct kv_argument arguments[3]; /* key, group, consumer */
@@ -512,16 +526,18 @@ static uint64_t gone_with(const struct estimate *estimate)
     if (!group_find(&stream, &arguments[1], &group))
         return 0;
     if (estimate->call->numbers[0] == KV_GROUP_DESTROY)
-        return part_of(&stream, STREAM_CONSUMER, group.number).size * JOB_KEY_WORK;
+        return part_of(&stream, STREAM_CONSUMER, group.number).size * WORK_CHANGE;
     return consumer_find(&stream, &group, &arguments[2], &consumer)
-               ? consumer_runs(&stream, &group, &consumer, RUNS_COUNTED) * RUN_WORK
+               ? part_of(&stream, STREAM_OWNED, consumer.number).size * 2 * WORK_CHANGE
                : 0;
 }
 
-/* Only a new group or consumer takes memory; a consumer has its name twice. */
+/* Only a new group or consumer takes memory; a consumer has its name twice. A group that is set back
+ * has entries to read, as if they had been brought to its key. */
 void cost_change_group(const struct estimate *estimate)
 {
     const int64_t action = estimate->call->numbers[0];
+    struct found found;
 
     puts_elements(estimate, 4);
     if (action == KV_GROUP_CREATE || action == KV_GROUP_CREATE_CONSUMER)
@@ -529,7 +545,9 @@ void cost_change_group(const struct estimate *estimate)
     else
         estimate->cost->grown = 0;
     if (action == KV_GROUP_DELETE_CONSUMER || action == KV_GROUP_DESTROY)
-        estimate->cost->moved += gone_with(estimate);
+        estimate->cost->work = work_to_drop(estimate);
+    if (action == KV_GROUP_SET_ID && job_find(estimate->kv, &estimate->key, &found))
+        estimate->cost->collection = weight_of(&found.item);
 }
 
 /* Memory is not counted, because removing elements is a way to make room. What is left may be
@@ -537,7 +555,6 @@ void cost_change_group(const struct estimate *estimate)
 void cost_remove(const struct estimate *estimate)
 {
     leaves(estimate, COLLECTION_PACKED_MIN);
-    (void)cost_changes(estimate, estimate->call->count);
     tells(estimate, 0);
 }
 
@@ -564,10 +581,7 @@ void cost_get_values(const struct estimate *estimate)
 
 void cost_all(const struct estimate *estimate)
 {
-    const uint64_t told = measure(estimate, &estimate->key).told + estimate->pending.grown;
-
-    estimate->cost->moved += told;
-    tells(estimate, told);
+    tells(estimate, measure(estimate, &estimate->key).told + told_unknown(estimate));
 }
 
 /* The second number says how many elements, if it is given; negative: with repetitions. Those of a
@@ -585,9 +599,9 @@ void cost_some(const struct estimate *estimate)
         const struct measured now = measure_opened(&opened);
         const bool is_at_end = kv_call_changes(call) && call->opcode != KV_CALL_SPOP;
         if (wanted >= 0)
-            count = smaller(count, now.count + estimate->pending.grown);
+            count = smaller(count, now.count + cost_unknown(estimate));
         if (wanted < 0) {
-            told = count * told_by_any(estimate, &now, 1);
+            told = work_times(count, told_by_any(estimate, &now, 1));
         } else if (is_at_end && places_stay(estimate)) {
             const uint64_t size = smaller(count, now.count);
             const uint64_t from = (call->options & KV_AT_RIGHT) != 0 ? now.count - size : 0;
@@ -596,14 +610,14 @@ void cost_some(const struct estimate *estimate)
             told = told_by_any(estimate, &now, count);
         }
     }
-    estimate->cost->moved += count * JOB_KEY_WORK;
+    if (call->opcode == KV_CALL_SPOP)
+        estimate->cost->work = count * WORK_CHANGE;
     tells(estimate, told);
 }
 
 void cost_pop(const struct estimate *estimate)
 {
     leaves(estimate, COLLECTION_PACKED_MIN);
-    (void)cost_changes(estimate, smaller((uint64_t)job_wanted(estimate->call), UINT32_MAX));
     cost_some(estimate);
 }
 
@@ -662,10 +676,7 @@ static uint64_t told_by_range(const struct estimate *estimate, const struct kv_a
 
 void cost_range(const struct estimate *estimate)
 {
-    const uint64_t told = told_by_range(estimate, &estimate->key);
-
-    estimate->cost->moved += told;
-    tells(estimate, told);
+    tells(estimate, told_by_range(estimate, &estimate->key));
 }
 
 void cost_one(const struct estimate *estimate)
@@ -685,7 +696,7 @@ void cost_move_one(const struct estimate *estimate)
         size_of_one(estimate, (estimate->call->options & KV_AT_RIGHT) != 0 ? -1 : 0);
 
     cost_move_member(estimate);
-    estimate->cost->moved += 2 * size;
+    estimate->cost->work = size * WORK_BYTE;
     estimate->cost->grown += size;
     estimate->cost->added += PAGES_FACTOR * size;
     adds_element(estimate, size);
@@ -704,61 +715,68 @@ void cost_pop_any(const struct estimate *estimate)
     }
 }
 
-/* Other clients may take the element first, so only a draft knows where a search ends. Returns how
- * many elements it may look at. */
-static uint64_t searches_list(const struct estimate *estimate)
-{
-    struct opened list;
-
-    open_key(estimate, &estimate->key, &list);
-    const struct measured now = measure_opened(&list);
-    const uint64_t count = smaller(job_search_max(estimate->call),
-                                   now.count + estimate->pending.grown / COLLECTION_ELEMENT_BYTES);
-    const uint64_t work =
-        estimate->pending.is_exact
-            ? job_search_work(&(struct job){ .call = estimate->call }, &list.elements)
-            : size_of_any(estimate, &now, count) + count * JOB_ELEMENT_WORK;
-    estimate->cost->moved += smaller(work, JOB_SEARCH_WORK_MAX);
-    return smaller(count, JOB_SEARCH_WORK_MAX / JOB_ELEMENT_WORK);
-}
-
 void cost_insert(const struct estimate *estimate)
 {
-    (void)searches_list(estimate);
+    (void)cost_search(estimate);
     cost_put(estimate);
 }
 
 void cost_remove_equal(const struct estimate *estimate)
 {
-    (void)searches_list(estimate);
+    (void)cost_search(estimate);
     cost_remove(estimate);
 }
 
 void cost_find_equal(const struct estimate *estimate)
 {
-    const uint64_t count = searches_list(estimate);
+    const uint64_t count = cost_search(estimate);
     const uint64_t wanted = (uint64_t)job_wanted(estimate->call);
 
     tells(estimate, (wanted == 0 ? count : smaller(wanted, count)) * JOB_ANSWER_BYTES);
 }
 
-/* What a new sorted set takes for its index, which has each member again: no more than the `result`,
- * nor than its sources have. */
-static uint64_t index_size(uint64_t result, const struct measured *sources)
+/* For a call that stores a new set of these members, or of some of them. While it runs, it has a copy of
+ * each, and 32 bytes (kv/members.h). A sorted set has each twice in its pages. */
+static void builds(const struct estimate *estimate, const struct measured *members,
+                   uint32_t sources)
 {
-    return smaller(result, sources->bytes);
-}
+    const bool is_sorted = job_takes_type(estimate->call, KV_TYPE_SORTED_SET);
+    const uint64_t bytes = members->bytes + (is_sorted ? JOB_SCORE_BYTES * members->count : 0);
+    const uint64_t pages =
+        bytes + (members->longest < STRING_IN_PAGE_MAX ? bytes / 7 : bytes * 2 / 3);
 
-void cost_store_range(const struct estimate *estimate)
-{
-    const uint64_t told = told_by_range(estimate, &estimate->second);
-    const struct measured source = measure(estimate, &estimate->second);
-
-    estimate->cost->moved += told;
-    estimate->cost->grown = told + index_size(told, &source) + estimate->key.size + ITEM_BYTES;
-    estimate->cost->collection = PAGES_FACTOR * told;
+    estimate->cost->grown = bytes + 32 * members->count + (is_sorted ? 2 * pages : pages) +
+                            estimate->key.size + ITEM_BYTES + copies(estimate, sources) +
+                            (uint64_t)estimate->call->count * JOB_SOURCE_BYTES;
+    if (!estimate->kv->store->limits.is_level_5) { /* nothing bounds its work later */
+        const uint64_t unknown = estimate->pending.collection + estimate->pending.added;
+        estimate->cost->work +=
+            work_times(estimate->call->count, unknown * (WORK_MEMBER / JOB_WEIGHT_BYTES));
+    }
+    estimate->cost->collection = bytes + JOB_WEIGHT_BYTES * members->count;
     leaves(estimate, COLLECTION_PACKED_MAX);
     tells(estimate, 0);
+}
+
+/* Writes under way may move any members into the range. */
+void cost_store_range(const struct estimate *estimate)
+{
+    const struct job job = { .call = estimate->call };
+    struct opened source;
+
+    open_key(estimate, &estimate->second, &source);
+    struct measured members = measure_opened(&source);
+    if (places_stay(estimate)) {
+        const struct range range = job_members(&job, &source.elements);
+        members.count = range.size;
+        members.bytes = size_at(&source, range);
+    } else {
+        const uint64_t told = told_by_range(estimate, &estimate->second);
+        members.count = smaller(members.count, told / ELEMENT_TOLD);
+        members.bytes = smaller(members.bytes, told);
+    }
+    estimate->cost->work = work_to_build(members.count, members.bytes);
+    builds(estimate, &members, 1);
 }
 
 /* A scan ends with the element with which it has found enough. */
@@ -769,15 +787,14 @@ void cost_scan_elements(const struct estimate *estimate)
     const uint64_t told =
         smaller(all, SCAN_BYTES_MAX + longest + UINT64_C(2) * JOB_ANSWER_BYTES * SCAN_KEYS_MAX);
 
-    estimate->cost->moved += SCAN_KEYS_MAX * SEARCH_WORK + told;
+    estimate->cost->work = SCAN_KEYS_MAX * WORK_LOOK;
     tells(estimate, told + 3 * JOB_ANSWER_BYTES); /* two arrays, and the cursor's digits */
 }
 
 /* The sets that a call combines. With weights, the arguments are pairs. */
 struct combined {
-    uint64_t count;
+    uint32_t count;
     struct measured sum, first, smallest; /* by count */
-    uint64_t told_min, bytes_max;
 };
 
 static struct combined measure_sets(const struct estimate *estimate, bool stores)
@@ -785,7 +802,7 @@ static struct combined measure_sets(const struct estimate *estimate, bool stores
     const struct kv_call *call = estimate->call;
     const uint32_t group =
         call->opcode == KV_CALL_ZSTORE || call->opcode == KV_CALL_ZCOMBINE ? 2 : 1;
-    struct combined sets = { .smallest.count = UINT64_MAX, .told_min = UINT64_MAX };
+    struct combined sets = { .smallest.count = UINT64_MAX };
     struct kv_argument key;
     size_t at = 0;
 
@@ -797,52 +814,52 @@ static struct combined measure_sets(const struct estimate *estimate, bool stores
             sets.first = set;
         if (set.count < sets.smallest.count)
             sets.smallest = set;
-        sets.sum.count += set.count;
-        sets.sum.bytes += set.bytes;
-        sets.sum.told += set.told;
-        sets.told_min = smaller(sets.told_min, set.told);
-        sets.bytes_max = larger(sets.bytes_max, set.bytes);
+        sets.sum.count = work_times(1, sets.sum.count + set.count);
+        sets.sum.bytes = work_times(1, sets.sum.bytes + set.bytes);
+        sets.sum.longest = larger(sets.sum.longest, set.longest);
     }
     return sets;
 }
 
 /* Unless they are united, each member of one set is looked for in the others: of the first for a
- * difference, of the smallest for an intersection. After writes under way that may be any. */
+ * difference, of the smallest for an intersection. */
 void cost_combine_sets(const struct estimate *estimate)
 {
     const struct kv_call *call = estimate->call;
     const bool stores = call->opcode == KV_CALL_SSTORE || call->opcode == KV_CALL_ZSTORE;
     const bool counts = call->opcode == KV_CALL_SINTERCARD || call->opcode == KV_CALL_ZINTERCARD;
     const int64_t how = counts ? KV_SETS_INTERSECT : call->numbers[0];
-    const uint64_t grown = estimate->pending.grown, added = grown / COLLECTION_ELEMENT_BYTES;
     const struct combined sets = measure_sets(estimate, stores);
-    const uint64_t all = sets.sum.told + sets.count * grown;
-    uint64_t work = all + (sets.sum.count + sets.count * added) * MEMBER_WORK, result = all;
+    const struct measured *visited = how == KV_SETS_UNITE       ? &sets.sum
+                                     : how == KV_SETS_INTERSECT ? &sets.smallest
+                                                                : &sets.first;
+    const uint32_t sources = how == KV_SETS_UNITE ? sets.count : 1;
+    const uint64_t besides = call->opcode == KV_CALL_SCOMBINE ? JOB_ANSWER_BYTES : ELEMENT_TOLD;
 
-    if (how != KV_SETS_UNITE) {
-        const struct measured *one = how == KV_SETS_INTERSECT ? &sets.smallest : &sets.first;
-        const struct measured any = { .bytes = sets.bytes_max,
-                                      .longest = longest_of_all(estimate) };
-        const uint64_t members = one->count + added;
-        uint64_t visited = one->told + grown;
-        if (how == KV_SETS_INTERSECT && !places_stay(estimate))
-            visited = size_of_any(estimate, &any, members) + members * ELEMENT_TOLD;
-        work = smaller(all, sets.count * visited) + sets.count * members * MEMBER_WORK;
-        result = (how == KV_SETS_INTERSECT ? sets.told_min : one->told) + grown;
+    estimate->cost->work = work_to_build(visited->count, visited->bytes) +
+                           work_to_look(visited->count, visited->bytes, sets.count - sources);
+    if (stores)
+        builds(estimate, visited, sources);
+    else if (counts)
+        tells(estimate, 0);
+    else
+        tells(estimate, visited->bytes + besides * visited->count +
+                            work_times(sources, told_unknown(estimate)));
+}
+
+uint64_t cost_of_answer(const struct kv *kv, const struct job *job)
+{
+    const enum kv_opcode opcode = job->call->opcode;
+    struct kv_cost cost;
+
+    if (opcode == KV_CALL_HGETALL || opcode == KV_CALL_SMEMBERS || opcode == KV_CALL_LRANGE ||
+        opcode == KV_CALL_ZRANGE) { /* mostly all of the key would fit */
+        const uint64_t all = weight_of(&job->first->item) * (ELEMENT_TOLD / JOB_WEIGHT_BYTES);
+        if (all < told_room(kv->store))
+            return all;
     }
-    if (counts && call->numbers[0] > 0) {
-        const uint64_t most = smaller((uint64_t)call->numbers[0], UINT32_MAX);
-        if (sets.count == 1) /* each member counts */
-            work = smaller(work, size_of_any(estimate, &sets.first, most) + most * JOB_MEMBER_WORK);
-        work = smaller(work, JOB_SEARCH_WORK_MAX);
-    }
-    estimate->cost->moved += work;
-    estimate->cost->grown = stores ? result + estimate->key.size + ITEM_BYTES : 0;
-    if (call->opcode == KV_CALL_ZSTORE)
-        estimate->cost->grown += index_size(result, &sets.sum);
-    estimate->cost->collection = stores ? PAGES_FACTOR * result : 0;
-    leaves(estimate, stores ? COLLECTION_PACKED_MAX : 0);
-    tells(estimate, stores || counts ? 0 : result);
+    kv_call_cost(kv, job->call, &(struct kv_pending){ .is_exact = true }, &cost);
+    return cost.told;
 }
 
 /* A database that was cleared needs new tables, and gives the old ones back after the entry. That is
@@ -855,12 +872,13 @@ void kv_cost_add(struct kv_cost *sum, const struct kv_call *call, const struct k
         sum->uses_reserve = cost->uses_reserve && (sum->grown == 0 || sum->uses_reserve);
     sum->grown += cost->grown;
     if (call->opcode == KV_CALL_CLEAR && !is_first)
-        sum->grown += cost->moved / 2;
-    sum->moved += cost->moved;
+        sum->grown += cost->work;
+    sum->work += cost->work;
+    sum->sources += cost->sources;
     sum->told += cost->told;
     sum->given += cost->given;
     sum->added += cost->added;
-    sum->collection = larger(sum->collection, cost->collection);
+    sum->collection += cost->collection;
     sum->pending += cost->pending;
     sum->longest = cost->longest > sum->longest ? cost->longest : sum->longest;
     sum->element = cost->element > sum->element ? cost->element : sum->element;
@@ -872,10 +890,13 @@ void cost_together(const struct estimate *estimate)
 {
     struct kv_cost *cost = estimate->cost, one;
     struct kv_call inner;
+    uint32_t count = 0;
     size_t offset;
 
     job_together_start(estimate->call, &offset);
-    while (job_together_next(estimate->call, &offset, &inner)) {
+    while (!cost_is_too_long(estimate, 0) && job_together_next(estimate->call, &offset, &inner)) {
+        if (++count % STEP_CALLS == 0)
+            memory_steps(&estimate->kv->items.pages->memory, STEP_CALLS);
         const struct kv_pending pending = {
             .longest = (uint32_t)larger(estimate->pending.longest, cost->longest),
             .takes = estimate->pending.takes || cost->takes,
@@ -883,7 +904,7 @@ void cost_together(const struct estimate *estimate)
             .given = estimate->pending.given + cost->given,
             .element = (uint32_t)larger(estimate->pending.element, cost->element),
             .added = estimate->pending.added + cost->added,
-            .collection = larger(estimate->pending.collection, cost->collection),
+            .collection = estimate->pending.collection + cost->collection,
         };
         kv_call_cost(estimate->kv, &inner, &pending, &one);
         kv_cost_add(cost, &inner, &one);

@@ -7,8 +7,6 @@
  * store has every key that a call has named, and each key is looked up in the real store only
  * once. */
 #define LONG_DEAD_MS 1
-/* The cost of a search: about that of a short one. */
-#define SEARCH_WORK 16384u
 
 /* -- Life -------------------------------------------------------------------------------------- */
 
@@ -76,6 +74,8 @@ void kv_draft_begin(struct kv_draft *draft, const struct kv *kv, uint64_t clock_
     own->last_version = store->last_version;
     own->unix_ms = store->unix_ms;
     own->changes = store->changes;
+    own->limits = store->limits;
+    own->work_before = own->work; /* its changes will be the first of their entry */
     own->element_size_max = store->element_size_max;
 }
 
@@ -159,9 +159,14 @@ void kv_draft_cost(struct kv_draft *draft, const struct kv_call *call, struct kv
 {
     note_keys(draft, call, true);
     if (is_about_all(call))
-        *cost = (struct kv_cost){ .moved = SEARCH_WORK };
+        *cost = (struct kv_cost){ 0 };
     else
         kv_call_cost(draft->own, call, &(struct kv_pending){ .is_exact = true }, cost);
+}
+
+uint64_t kv_draft_work(const struct kv_draft *draft)
+{
+    return draft->own->store->work - draft->own->store->work_before;
 }
 
 static void clear(struct kv_draft *draft, const struct kv_call *call,

@@ -34,6 +34,9 @@ struct kv_draft_bytes kv_draft_bytes(const struct kv_draft *draft);
 /* The version of the key in that database after the calls so far; 0: no such key. */
 uint64_t kv_draft_version(struct kv_draft *draft, uint32_t database, const struct kv_argument *key);
 
+/* What its calls so far add to kv_work_done(). */
+uint64_t kv_draft_work(const struct kv_draft *draft);
+
 /* kv_draft_cost() is kv_call_cost() for the next call of the draft. For a search, the size of the
  * answer is only known when it runs. kv_draft_call() carries out a call. It accepts neither
  * KV_CALL_TOGETHER nor KV_CALL_SET_UNIX_TIME, nor KV_CALL_FIND, since scans do the same. */

@@ -4,6 +4,7 @@
 
 #include "kv/glob.h"
 #include "kv/job.h"
+#include "kv/work.h"
 
 /* -- Collections of keys ----------------------------------------------------------------------- */
 
@@ -118,7 +119,8 @@ void job_store_result(struct kv *kv, const struct job *job, job_combine *combine
     struct kv_argument to;
 
     job_arguments(job, &to, 1);
-    combine(kv, job, 1, &result);
+    if (!combine(kv, job, 1, &result))
+        return;
     job_tell_number(job, collection_count(&result));
     job_write_collection(kv, &to, &result);
 }
@@ -128,7 +130,8 @@ void job_tell_result(const struct kv *kv, const struct job *job, job_combine *co
 {
     struct collection result;
 
-    combine(kv, job, 0, &result);
+    if (!combine(kv, job, 0, &result))
+        return;
     tell(job, &result);
     const struct collection_value value = collection_value(&result);
     collection_drop(kv->items.pages, &value);
@@ -401,6 +404,8 @@ void job_pop_members(struct kv *kv, const struct job *job)
     job_open(kv, job, &set);
     uint32_t count = collection_count(&set.elements);
     const uint32_t least = wanted < count ? count - (uint32_t)wanted : 0;
+    if (!work_take(kv, job, (uint64_t)(count - least) * WORK_CHANGE))
+        return;
     if (has_count)
         job_tell_set(job, count - least);
     else if (count == 0)
@@ -418,7 +423,7 @@ void job_pop_members(struct kv *kv, const struct job *job)
 /* -- Scans ------------------------------------------------------------------------------------- */
 
 /* An array starts with its length. So the elements are visited twice: the first time, one bit for
- * each records whether it matches (kv/scan.c does the same for keys). */
+ * each records whether it matches. */
 struct scan {
     const struct job *job;
     struct glob glob;
@@ -494,6 +499,7 @@ void job_scan_elements(const struct kv *kv, const struct job *job)
     scan.has_pattern = kv_call_next(job->call, &at, &pattern);
     scan.glob = (struct glob){ pattern.bytes, pattern.size, SCAN_STEPS_MAX };
     uint32_t next = find_matches(&scan, &opened.elements, from);
+    job_count_search(kv, job, scan.visited, SCAN_STEPS_MAX - scan.glob.steps);
     if (scan.glob.steps == 0 && scan.visited == 0) {
         job_tell_error(job, KV_TOO_MANY);
         return;

@@ -125,11 +125,13 @@ void job_get_fields(const struct kv *kv, const struct job *job)
     (void)job_find_first(kv, job, &found);
     job_tell_array(job, job->call->count - 1);
     start(job->call, &at);
-    while (next_field(job->call, &at, &field))
+    while (next_field(job->call, &at, &field)) {
         job_tell_number(job, (int64_t)load(&field, found.item.value, found.item.value_size));
+        kv_step(kv, 0);
+    }
 }
 
-bool job_fields_change(const struct kv_call *call, const struct kv_item *item)
+static bool fields_change(const struct kv_call *call, const struct kv_item *item)
 {
     struct kv_field field;
     wide number;
@@ -214,15 +216,16 @@ void job_change_fields(struct kv *kv, const struct job *job)
     (void)job_find_first(kv, job, &target.old);
     const uint64_t old_size = target.old.item.value_size, end = job_fields_end(job->call);
     const uint64_t size = end > old_size ? end : old_size;
-    if (job_is_too_long(job, size))
+    if (!job_may_stretch(kv, job, old_size, size))
         return;
     target.size = (uint32_t)size;
-    if (job_fields_change(job->call, &target.old.item))
+    if (fields_change(job->call, &target.old.item))
         begin_change(job, &target);
     job_tell_array(job, job->call->count - 1);
     start(job->call, &at);
     while (next_field(job->call, &at, &field)) {
         wide was = load(&field, value_of(&target), size), number;
+        kv_step(kv, 0);
         if (field.action != KV_FIELD_GET && !change(&field, was, &number)) {
             job_tell(job, KV_ANSWER_NULL);
             continue;

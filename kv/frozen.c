@@ -29,6 +29,7 @@ struct kv_frozen *kv_freeze(const struct kv *kv, const struct kv_call *call, uin
     database->items.pages = kv->items.pages;
     own->store->clock_ms = job.clock_ms;
     own->store->unix_ms = store->unix_ms;
+    own->store->limits = store->limits;
     own->store->element_size_max = store->element_size_max;
     collection_hold(database->items.pages, &value);
     kv_borrow_item(database, &place, &found.item);

@@ -1,5 +1,6 @@
 /* Calls that tell about streams and their groups: XPENDING and XINFO. */
 #include "kv/groups.h"
+#include "kv/work.h"
 
 static void tell_consumer(const struct job *job, const struct stream *stream, uint64_t number)
 {
@@ -31,6 +32,7 @@ static void tell_summary(const struct job *job, const struct stream *stream,
     const struct stream_id last = pending_at(stream, all.from + all.size - 1);
     stream_tell_id(job, &first);
     stream_tell_id(job, &last);
+    work_count(stream->kv, job, consumers.left.size * WORK_CHANGE);
     while (consumers_next(&consumers))
         busy += part_of(stream, STREAM_OWNED, consumers.consumer.number).size > 0;
     job_tell_array(job, busy);
@@ -71,6 +73,7 @@ static uint32_t visit(const struct job *job, const struct stream *stream, const 
             (void)stream_read(&element.value, &pending, sizeof pending);
         else
             (void)pending_find(stream, group, &id, &pending);
+        work_count(stream->kv, job, WORK_LOOK / 2);
         const int64_t idle_ms = (int64_t)(wanted->now_ms - pending.since_ms);
         if (idle_min > 0 && idle_ms < idle_min)
             continue;
@@ -419,8 +422,6 @@ void job_stream_info(const struct kv *kv, const struct job *job)
 
 /* The size of an answer with a pending entry, or with a consumer, without its name. */
 #define PENDING_TOLD (16 * JOB_ANSWER_BYTES)
-/* The work to look at one. */
-#define PENDING_WORK 64u
 /* So many consumers may get their first entry by writes under way. */
 #define CONSUMERS_SOON 1024u
 
@@ -436,7 +437,7 @@ void cost_get_pending(const struct estimate *estimate)
     if (group_find(&stream, &estimate->second, &group))
         count = part_of(&stream, is_summary ? STREAM_CONSUMER : STREAM_PENDING, group.number).size;
     if (estimate->call->numbers[1] > 0) /* it looks at all to find such as are idle */
-        estimate->cost->moved += count * PENDING_WORK;
+        estimate->cost->work = count * WORK_LOOK;
     if (estimate->pending.longest > 0) /* writes under way may make entries pending */
         count += is_summary ? CONSUMERS_SOON : stream_entries(&stream);
     if (!is_summary && count > (uint64_t)estimate->call->numbers[0])

@@ -1,6 +1,7 @@
 /* Calls that give entries to consumers, and take them back. */
 #include "kv/bytes.h"
 #include "kv/groups.h"
+#include "kv/work.h"
 
 /* -- XREADGROUP -------------------------------------------------------------------------------- */
 
@@ -135,6 +136,15 @@ static void read_group(struct kv *kv, const struct job *job, struct reading *rea
     job_end_change(kv, &stream->opened);
 }
 
+/* How many entries the call gives from this stream, at most. */
+static uint64_t count_given(const struct job *job, const struct reading *reading)
+{
+    if (reading->after.size > 0)
+        return at_most(job, part_of(&reading->stream, STREAM_PENDING, reading->group.number).size);
+    return job->call->numbers[0] == 0 && reading->news > NEWS_MAX ? NEWS_MAX
+                                                                  : at_most(job, reading->news);
+}
+
 /* A stream without news is not told. If one is there twice, the second time tells what the first has
  * left. */
 void job_read_group(struct kv *kv, const struct job *job)
@@ -143,6 +153,7 @@ void job_read_group(struct kv *kv, const struct job *job)
     uint8_t *are_told = job_scratch(kv, count);
     bool has_group = true, has_all = true;
     struct reading reading;
+    uint64_t entries = 0;
     int64_t told = 0;
     size_t at = 0;
 
@@ -150,9 +161,12 @@ void job_read_group(struct kv *kv, const struct job *job)
         has_all = has_all && has_group;
         are_told[i] = has_group && (reading.after.size > 0 || reading.news > 0);
         told += are_told[i];
+        entries += are_told[i] ? count_given(job, &reading) : 0;
     }
     if (!has_all)
         job_tell_error(job, KV_NO_GROUP);
+    else if (!work_take(kv, job, work_times(entries, WORK_CHANGE)))
+        has_all = false;
     else if (told == 0)
         job_tell(job, KV_ANSWER_NULL_ARRAY);
     else
@@ -202,6 +216,20 @@ struct claim {
     uint32_t claimed, gone, room;
 };
 
+/* As in Redis, XAUTOCLAIM looks at ten times as many entries as it may tell. */
+#define LOOKS 10
+
+/* XCLAIM names its entries, so its size bounds its work. */
+static uint64_t work_to_claim(const struct kv_call *call, const struct stream *stream,
+                              const struct group *group)
+{
+    if (call->opcode != KV_CALL_XAUTOCLAIM)
+        return 0;
+    const uint64_t pending = part_of(stream, STREAM_PENDING, group->number).size;
+    const uint64_t most = (uint64_t)call->numbers[1];
+    return (most < pending / LOOKS ? most * LOOKS : pending) * WORK_CHANGE;
+}
+
 /* The call begins with a key, a group and a consumer. */
 static bool begin_claim(struct kv *kv, const struct job *job, struct claim *claim)
 {
@@ -213,6 +241,8 @@ static bool begin_claim(struct kv *kv, const struct job *job, struct claim *clai
         job_tell_error(job, KV_NO_GROUP);
         return false;
     }
+    if (!work_take(kv, job, work_to_claim(job->call, &claim->stream, &claim->group)))
+        return false;
     (void)consumer_take(kv, job, &claim->stream, &claim->group, &arguments[2], &claim->consumer);
     claim->now_ms = claim->since_ms = claim->consumer.seen_ms = stream_now(kv, job);
     claim->times_1 = 0;
@@ -306,9 +336,6 @@ void job_claim(struct kv *kv, const struct job *job)
     release_claim(kv, &claim);
 }
 
-/* As in Redis, it looks at ten times as many entries as it may tell. */
-#define LOOKS 10
-
 void job_claim_idle(struct kv *kv, const struct job *job)
 {
     const uint64_t most = (uint64_t)job->call->numbers[1];
@@ -346,19 +373,17 @@ void job_claim_idle(struct kv *kv, const struct job *job)
 /* -- Costs ------------------------------------------------------------------------------------- */
 
 /* Calls that are computed before this one is carried out must know that something changes. */
-static void touches(const struct estimate *estimate, uint64_t entries)
+static void touches(const struct estimate *estimate)
 {
     if (estimate->cost->longest < COLLECTION_PACKED_MAX)
         estimate->cost->longest = COLLECTION_PACKED_MAX;
-    estimate->cost->moved += entries * 2 * JOB_KEY_WORK;
-    (void)cost_changes(estimate, entries * 2);
 }
 
 /* The same for entries that the consumer has not had. */
 static void gives(const struct estimate *estimate, uint64_t entries)
 {
     estimate->cost->given += entries;
-    touches(estimate, entries);
+    touches(estimate);
 }
 
 /* Entries become pending that were not. */
@@ -400,9 +425,7 @@ static uint64_t told_by_pending(const struct stream *stream, uint64_t from, uint
     return told + count * 5 * JOB_ANSWER_BYTES;
 }
 
-/* The answer may have any of the entries under way, but each of them goes to one client only. So many
- * calls that read one entry each are no more work than the entries are: as long as the next one, or
- * as the longest under way. */
+/* Writes under way may set the group back, or put another stream at the key. */
 static void cost_news(const struct estimate *estimate, const struct job *job,
                       const struct reading *reading, bool has_group)
 {
@@ -410,19 +433,12 @@ static void cost_news(const struct estimate *estimate, const struct job *job,
     const uint32_t end = collection_count(&stream->opened.elements);
     const uint32_t from = has_group ? end - reading->news : stream_first(stream);
     const bool may_read = has_group || estimate->pending.longest > 0;
-    const uint32_t count = may_read ? given(job, stream, from, end - from) : 0;
-    const uint64_t most = (uint64_t)job->call->numbers[0], moved = estimate->cost->moved;
-    uint64_t longest = estimate->pending.element;
-    struct element next;
+    const uint64_t most = job->call->numbers[0] > 0 ? (uint64_t)job->call->numbers[0] : NEWS_MAX;
+    uint64_t count = may_read ? given(job, stream, from, end - from) : 0;
 
     stream_tells_entries(estimate, stream, (struct range){ from, count });
-    if (count > 0) {
-        collection_at(&stream->opened.elements, from, &next);
-        const uint64_t told = stream_told(stream, &(struct stream_names){ 0 }, &next);
-        longest = told > longest ? told : longest;
-    }
-    if (most > 0 && most < (estimate->cost->moved - moved) / (longest + JOB_KEY_WORK))
-        estimate->cost->moved = moved + most * (longest + JOB_KEY_WORK);
+    count += estimate->pending.collection / JOB_WEIGHT_BYTES;
+    count = count < most ? count : most;
     gives(estimate, count);
     if (!job_has(job, KV_NO_PENDING))
         adds_pending(estimate, count);
@@ -455,8 +471,7 @@ static void cost_again(const struct estimate *estimate, const struct job *job,
     }
     stream_tells_entries(estimate, stream, more);
     estimate->cost->told += told;
-    estimate->cost->moved += told;
-    touches(estimate, at_most(job, count + more.size));
+    touches(estimate);
 }
 
 void cost_read_group(const struct estimate *estimate)
@@ -466,7 +481,9 @@ void cost_read_group(const struct estimate *estimate)
     bool has_group;
     size_t at = 0;
 
-    while (next_reading(estimate->kv, &job, &at, &reading, &has_group)) {
+    while (!cost_is_too_long(estimate, 0) &&
+           next_reading(estimate->kv, &job, &at, &reading, &has_group)) {
+        estimate->cost->work += has_group ? count_given(&job, &reading) * WORK_CHANGE : 0;
         estimate->cost->told += reading.key.size + JOB_ANSWER_BYTES;
         adds_consumer(estimate, &reading.stream, &reading.group_name, &reading.consumer_name);
         if (reading.after.size > 0)
@@ -499,7 +516,7 @@ static void cost_claim_idle(const struct estimate *estimate, const struct stream
         const uint64_t count = most < left / LOOKS ? most * LOOKS : left;
         const uint64_t told = told_by_pending(stream, from, count, most);
         estimate->cost->told += told;
-        estimate->cost->moved += told + count * JOB_KEY_WORK;
+        estimate->cost->work = work_to_claim(estimate->call, stream, &group);
         if (claimed < count)
             claimed = most < count ? most : count;
     }
@@ -527,7 +544,7 @@ void cost_claim(const struct estimate *estimate)
         if (i < 4)
             continue;
         const struct stream_id id = stream_read_id(&argument);
-        if (stream_find_entry(&stream, &id, &entry))
+        if (!cost_is_too_long(estimate, told) && stream_find_entry(&stream, &id, &entry))
             told += stream_told(&stream, &(struct stream_names){ 0 }, &entry);
         gives(estimate, 1);
     }

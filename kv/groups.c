@@ -1,4 +1,5 @@
 #include "kv/groups.h"
+#include "kv/work.h"
 
 /* -- Elements ---------------------------------------------------------------------------------- */
 
@@ -313,20 +314,9 @@ static struct range take_run(struct runs *runs)
     return (struct range){ from, size };
 }
 
-uint64_t consumer_runs(const struct stream *stream, const struct group *group,
-                       const struct consumer *consumer, uint64_t most)
-{
-    struct runs runs = runs_of(stream, group, consumer);
-    uint64_t count = 0;
-
-    for (; runs.owned.size > 0 && count < most; count++)
-        (void)take_run(&runs);
-    return count + runs.owned.size;
-}
-
 /* What was pending at the consumer is not pending any more. Returns how many entries that were. */
-static uint64_t drop_consumer(struct kv *kv, struct stream *stream, const struct group *group,
-                              const struct kv_argument *name)
+static uint64_t drop_consumer(struct kv *kv, const struct job *job, struct stream *stream,
+                              const struct group *group, const struct kv_argument *name)
 {
     struct consumer consumer;
 
@@ -339,6 +329,7 @@ static uint64_t drop_consumer(struct kv *kv, struct stream *stream, const struct
         cut(kv, stream, run);
         runs.owned.from -= run.size; /* the run stood before both */
         runs.end -= run.size;
+        work_count(kv, job, 2 * WORK_CHANGE); /* never refused: it is how to make room */
     }
     remove_consumer(kv, stream, group, name, consumer.number);
     return count;
@@ -403,7 +394,7 @@ void job_change_group(struct kv *kv, const struct job *job)
         job_tell_number(job, consumer_take(kv, job, &stream, &group, &arguments[2], &consumer));
         break;
     case KV_GROUP_DELETE_CONSUMER:
-        job_tell_number(job, (int64_t)drop_consumer(kv, &stream, &group, &arguments[2]));
+        job_tell_number(job, (int64_t)drop_consumer(kv, job, &stream, &group, &arguments[2]));
         break;
     }
     job_end_change(kv, &stream.opened);

@@ -32,11 +32,6 @@ bool consumer_take(struct kv *kv, const struct job *job, struct stream *stream,
                    const struct group *group, const struct kv_argument *name,
                    struct consumer *consumer);
 
-/* For costs: in how many runs the consumer's entries stand among those that are pending in the group.
- * After `most` runs, each entry counts as one. */
-uint64_t consumer_runs(const struct stream *stream, const struct group *group,
-                       const struct consumer *consumer, uint64_t most);
-
 /* Tells the consumers of a group, one after the other, in the order of their names. */
 struct consumers {
     const struct stream *stream;

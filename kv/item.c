@@ -321,6 +321,9 @@ void item_change(struct items *items, uint32_t item, const struct item_change *c
     assert(change->value_size >= old_size && to <= change->value_size);
     if (change->size == 0 && change->value_size == old_size)
         return;
+    const bool is_whole =
+        long_keeper(changed) != NULL || (changed->head.flags & FLAG_IN_PARTS) == 0;
+    memory_step_bytes(items->memory, is_whole ? change->value_size : to - from);
     long_make_room(items, changed, change->value_size);
     uint8_t *value = long_body(changed) + changed->key_size;
     uint64_t hash = get64(changed->value_hash);

@@ -3,6 +3,8 @@
 #include <assert.h>
 #include <string.h>
 
+#include "kv/work.h"
+
 void job_arguments(const struct job *job, struct kv_argument *arguments, uint32_t count)
 {
     size_t offset = 0;
@@ -88,6 +90,7 @@ static bool look(const struct kv *kv, struct found *found)
 
 bool job_find(const struct kv *kv, const struct kv_argument *key, struct found *found)
 {
+    kv_step(kv, key->size);
     found->place = kv_find_place(kv, key->bytes, key->size);
     return look(kv, found);
 }
@@ -161,6 +164,13 @@ bool job_is_too_long(const struct job *job, uint64_t size)
     return true;
 }
 
+bool job_may_stretch(const struct kv *kv, const struct job *job, uint64_t old_size, uint64_t size)
+{
+    const uint64_t written = job_has(job, KV_IN_PARTS) ? size - old_size : size;
+
+    return !job_is_too_long(job, size) && work_take(kv, job, written * WORK_BYTE);
+}
+
 void job_write(struct kv *kv, struct place *place, const struct content *content)
 {
     if (kv->store->observed != NULL)
@@ -188,6 +198,7 @@ void job_write_copy(struct kv *kv, struct place *place, const struct kv_item *fr
         observe_write(kv, place);
     collection_hold(kv->items.pages, &collection);
     memcpy(value, from->value, from->value_size);
+    kv_step(kv, from->value_size);
     item.key = place->key;
     item.key_size = place->key_size;
     item.value = value;
@@ -241,6 +252,7 @@ uint32_t job_write_part(struct kv *kv, const struct job *job, struct found *old,
     memset(value + old_size, 0, size - old_size);
     if (bytes->size > 0)
         memcpy(value + offset, bytes->bytes, bytes->size);
+    kv_step(kv, size);
     const struct content content = { value, (uint32_t)size, old->item.expires_ms };
     job_write(kv, &old->place, &content);
     job_scratch_release(kv, value, size);

@@ -31,16 +31,31 @@ struct estimate {
     struct kv_cost *cost;
     struct kv_argument key, second;
 };
-/* Finding and changing a key touches about eight cache lines. */
-#define JOB_KEY_WORK 512u
 /* The size of an answer besides its bytes, in any protocol. */
 #define JOB_ANSWER_BYTES 32u
+/* What an element weighs besides its bytes (kv/cost.c); what a score takes in one; and what a call
+ * needs for each set that it combines. */
+#define JOB_WEIGHT_BYTES 16u
+#define JOB_SCORE_BYTES 9u
+#define JOB_SOURCE_BYTES 32u
 typedef void job_cost(const struct estimate *estimate);
+
+/* How many bytes writes under way may add to what a key holds. */
+static inline uint64_t cost_unknown(const struct estimate *estimate)
+{
+    return estimate->pending.grown + estimate->pending.collection;
+}
+
+/* Whether the answer is refused if it has `more` bytes. Then there is no need to count on. */
+static inline bool cost_is_too_long(const struct estimate *estimate, uint64_t more)
+{
+    return estimate->cost->told + more > estimate->kv->store->limits.answer_max;
+}
 
 /* cost.c */
 job_cost cost_set, cost_delete, cost_append, cost_set_range, cost_set_bit, cost_change_fields;
 job_cost cost_add, cost_combine, cost_rename, cost_copy, cost_clear, cost_swap, cost_together;
-job_cost cost_pass; /* the value is read or copied, and does not change */
+job_cost cost_pass; /* the value is read */
 job_cost cost_expire, cost_get_expire;
 job_cost cost_get;     /* the answer has whole values */
 job_cost cost_numbers; /* one number for each argument */
@@ -54,10 +69,8 @@ job_cost cost_store_range, cost_move_member;
 job_cost cost_range, cost_pop_any;                        /* elements of a list */
 job_cost cost_insert, cost_remove_equal, cost_find_equal; /* searches a list */
 job_cost cost_add_entry, cost_change_group;
-/* Counts the change of `count` elements. Their pages are copied if others hold them. A save does,
- * and each node saves its store when it likes: so that work always counts, and memory only if it is
- * taken here. Returns how much. */
-uint64_t cost_changes(const struct estimate *estimate, uint64_t count);
+/* The size of the answer to a read that is about to be carried out, at most. */
+uint64_t cost_of_answer(const struct kv *kv, const struct job *job);
 /* strings.c */
 job_change job_set, job_set_many, job_delete, job_append, job_set_range, job_set_version;
 job_read job_get, job_get_many, job_length, job_get_range, job_exists, job_type;
@@ -73,6 +86,8 @@ job_read job_random_elements, job_scan_elements;
 job_change job_push, job_pop, job_pop_any, job_move_element, job_set_element, job_trim;
 job_change job_insert_element, job_remove_equal;
 job_read job_get_element, job_get_elements, job_find_element;
+/* Counts the work of LINSERT, LREM or LPOS. Returns how many elements it may look at. */
+uint64_t cost_search(const struct estimate *estimate);
 /* sorted_sets.c */
 job_change job_put_members, job_remove_members, job_store_members;
 job_change job_pop_scored, job_pop_scored_any;
@@ -187,10 +202,12 @@ static inline uint64_t job_mix(uint64_t x)
 #define SCAN_BUCKET_KEYS_MAX 64 /* no bucket has more keys, since a secret hash distributes them */
 /* SCAN also ends when the keys that it has found have this many bytes. */
 #define SCAN_BYTES_MAX 65536
-/* Limits for patterns (kv/glob.h): they take about 1 ms and 16 ms. */
+/* Limits for patterns (kv/glob.h), in a scan and for one key of KEYS: about 1 ms and 16 ms. */
 #define SCAN_STEPS_MAX (UINT64_C(1) << 20)
 #define FIND_STEPS_MAX (UINT64_C(1) << 24)
-#define FIND_BYTES_MAX (16u << 20)
+
+/* Counts the work of a scan that has visited so many keys or elements, with so many steps of patterns. */
+void job_count_search(const struct kv *kv, const struct job *job, uint64_t visited, uint64_t steps);
 
 /* Whether the key matches one of the patterns after the first, if there are any. */
 bool job_may_show(const struct kv_call *call, const uint8_t *key, uint32_t key_size,
@@ -230,9 +247,6 @@ bool job_together_next(const struct kv_call *call, size_t *offset, struct kv_cal
  * express, and the length that a value needs to hold all fields that are written. */
 bool job_fields_are_proper(const struct kv_call *call);
 uint64_t job_fields_end(const struct kv_call *call);
-/* Whether KV_CALL_CHANGE_FIELDS or KV_CALL_SET_BIT would write to this value. */
-bool job_fields_change(const struct kv_call *call, const struct kv_item *item);
-bool job_bit_changes(const struct kv_call *call, const struct kv_item *item);
 
 /* -- Keys -------------------------------------------------------------------------------------- */
 
@@ -265,16 +279,6 @@ struct range job_places(const struct kv_call *call, uint32_t count);
 
 /* The same in a sorted set, also between two scores or names (kv/sorted_sets.c). */
 struct range job_members(const struct job *job, const struct collection *set);
-/* A search among elements may end at the first or the last, so it is not refused beforehand. It
- * counts its work, and answers KV_TOO_MUCH beyond this. In a list, the work for an element is its size
- * and JOB_ELEMENT_WORK. These numbers are part of what a log means. */
-#define JOB_SEARCH_WORK_MAX (48u << 20)
-#define JOB_ELEMENT_WORK 32u
-#define JOB_MEMBER_WORK 160u /* the same for a member, in each set that it is looked for */
-/* Of LINSERT, LREM and LPOS: how many elements it looks at, at most; and its work in this list, which
- * takes a search to find out. */
-uint64_t job_search_max(const struct kv_call *call);
-uint64_t job_search_work(const struct job *job, const struct collection *list);
 
 /* Whether an argument begins with a score; and that. */
 bool job_is_score(const struct kv_argument *argument);
@@ -292,6 +296,10 @@ bool job_next_key(const struct kv *kv, const struct kv_call *call, uint32_t grou
 
 /* Whether a value of `size` bytes is too long for the call. If so, answers with an error. */
 bool job_is_too_long(const struct job *job, uint64_t size);
+
+/* Whether a value that is changed in part may grow to `size` bytes: it is neither too long nor too
+ * much work. If not, answers with an error. */
+bool job_may_stretch(const struct kv *kv, const struct job *job, uint64_t old_size, uint64_t size);
 
 /* The new content of a key. */
 struct content {
@@ -311,7 +319,7 @@ void job_remove(struct kv *kv, struct place *place);
 
 /* Writes `bytes` at `offset` of the value that was found, padded with zeros up to there if it is
  * shorter. With KV_IN_PARTS, a long value is changed in place. Returns the new length. The caller
- * has checked it with job_is_too_long(). */
+ * has checked it with job_may_stretch(). */
 uint32_t job_write_part(struct kv *kv, const struct job *job, struct found *old, uint64_t offset,
                         const struct kv_argument *bytes);
 
@@ -360,8 +368,9 @@ bool job_is_full(const struct kv_item *item);
 void job_write_collection(struct kv *kv, const struct kv_argument *key,
                           struct collection *collection);
 
-/* Makes a collection of those whose keys are the call's arguments from `first` on. */
-typedef void job_combine(const struct kv *kv, const struct job *job, uint32_t first,
+/* Makes a collection of those whose keys are the call's arguments from `first` on. Returns false
+ * if it has answered with an error instead. */
+typedef bool job_combine(const struct kv *kv, const struct job *job, uint32_t first,
                          struct collection *result);
 /* Gives it to the call's first key, and tells its length. */
 void job_store_result(struct kv *kv, const struct job *job, job_combine *combine);

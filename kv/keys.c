@@ -1,5 +1,18 @@
 /* Calls about keys, whatever their values. */
 #include "kv/job.h"
+#include "kv/work.h"
+
+/* Whether the entry has the work left to give this value another key. If
+ * not, answers with an error. */
+static bool may_copy(const struct kv *kv, const struct job *job, const struct kv_item *item)
+{
+    const struct collection_value value = kv_collection_of(item);
+    const struct collection_sums sums = collection_sums(&value);
+    const uint64_t work =
+        job->call->opcode == KV_CALL_COPY ? work_to_walk(sums.count, sums.bytes) : 0;
+
+    return work_take(kv, job, work + (uint64_t)item->value_size * WORK_BYTE);
+}
 
 /* Gives the key `to` the value and expiry of `from`. */
 static void copy_key(struct kv *kv, const struct found *from, const struct kv_argument *to)
@@ -24,6 +37,8 @@ void job_rename(struct kv *kv, const struct job *job)
         return;
     }
     if (!job_is_same(&arguments[0], &arguments[1])) {
+        if (!may_copy(kv, job, &old.item))
+            return;
         copy_key(kv, &old, &arguments[1]);
         (void)job_find(kv, &arguments[0], &old); /* the write may have moved the item */
         job_remove(kv, &old.place);
@@ -43,6 +58,8 @@ void job_copy(struct kv *kv, const struct job *job)
     job_arguments(job, arguments, 2);
     bool is_possible = job_find(kv, &arguments[0], &old) &&
                        !(job_has(job, KV_IF_ABSENT) && job_find(to, &arguments[1], &new));
+    if (is_possible && !may_copy(kv, job, &old.item))
+        return;
     if (is_possible) {
         kv->store->copied_bytes += kv_pages_size(kv, &old.item);
         copy_key(to, &old, &arguments[1]);
@@ -58,6 +75,8 @@ void job_move(struct kv *kv, const struct job *job)
 
     job_arguments(job, arguments, 2);
     bool is_possible = job_find(kv, &arguments[0], &old) && !job_find(to, &arguments[1], &new);
+    if (is_possible && !may_copy(kv, job, &old.item))
+        return;
     if (is_possible) {
         copy_key(to, &old, &arguments[1]);
         (void)job_find(kv, &arguments[0], &old); /* the items may have moved */

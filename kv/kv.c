@@ -32,6 +32,7 @@ struct kv *kv_new(const struct kv_allocator *allocator, const uint8_t *hash_key)
     array_init(&store->stale, sizeof(struct stale_key));
     changes_init(&store->own_changes, allocator);
     store->changes = &store->own_changes;
+    store->limits.answer_max = UINT64_MAX;
     for (uint32_t i = 0; i < KV_ALL_DATABASES; i++) {
         struct kv *kv = &store->databases[i];
         kv->store = store;
@@ -349,6 +350,8 @@ static void close_item(struct kv *kv, struct place *place, const struct kv_item 
 {
     const struct written new = written_as(kv, place, item, value_hash);
 
+    if (item->value_size >= MEMORY_STEP_BYTES)
+        kv_step(kv, item->value_size);
     kv->has_added = place->link == NULL;
     if (place->link != NULL) {
         replace_item(kv, place, &new.content, item->expires_ms);
@@ -445,6 +448,7 @@ void kv_remove_item(struct kv *kv, uint32_t item)
 {
     struct item_view view;
     item_view(&kv->items, item, &view);
+    kv_step(kv, view.value_size / 8); /* to free is faster than to copy */
     struct place place = {
         .key = view.key,
         .key_size = view.key_size,
@@ -481,6 +485,8 @@ void kv_begin(struct kv *kv, uint64_t clock_ms)
     assert(!store->is_loading);
     if (clock_ms > store->clock_ms)
         store->clock_ms = clock_ms;
+    store->work_before = store->work;
+    store->read_work = 0;
     if (store->pages.shared == 0)
         store->copied_bytes = 0;
     for (int i = 0; i < KV_EXPIRE_MAX; i++) {

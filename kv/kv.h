@@ -81,13 +81,29 @@ void kv_count_keys(const struct kv *kv, uint32_t number, uint64_t *keys, uint64_
 bool kv_has_cleared(const struct kv *kv);
 void kv_free_cleared(struct kv *kv, uint32_t blocks);
 
+/* The changes of one entry do at most this much work beyond what its size stands for, and so does a
+ * read: about 17 s (kv/work.h). Part of what a log means. */
+#define KV_WORK_MAX (UINT64_C(1) << 34)
+
+/* They hold until they are set again. A store begins below level 5, without a limit on answers. */
+struct kv_limits {
+    /* Whether the log has feature level 5. Below it, changes are not bounded by KV_WORK_MAX, but
+     * KV_CALL_LINSERT and KV_CALL_LREM fail in a long list. */
+    bool is_level_5;
+    uint64_t answer_max; /* this node refuses a read if its answer may have more bytes */
+};
+void kv_set_limits(struct kv *kv, const struct kv_limits *limits);
+
+/* The work of all changes since this store was made or loaded, beyond what the size of their entries
+ * stands for. About nanoseconds, and the same on every node for the same entries. */
+uint64_t kv_work_done(const struct kv *kv);
+
 /* Begins the next entry, which carries the log clock `clock_ms`. If the clock is lower than the one
  * before, it does not change. */
 void kv_begin(struct kv *kv, uint64_t clock_ms);
 
-/* Applies one command. It cannot fail: sizes were checked before the command entered the log.
- * `listener` gets the answer of the call that the command stands for (kv/call.h); it may be
- * NULL. */
+/* Applies one command. `listener` gets the answer of the call that the command stands for
+ * (kv/call.h); it may be NULL. What cannot be done is an error in that answer, on every node alike. */
 struct kv_listener;
 void kv_apply(struct kv *kv, const struct kv_command *command, const struct kv_listener *listener);
 

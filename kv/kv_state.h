@@ -91,7 +91,12 @@ struct store {
     int64_t unix_ms;                       /* Unix time less the log clock; 0: never told */
     uint32_t key_size_max, value_size_max; /* ever */
     uint32_t element_size_max;             /* the same in collections, packed */
-    const struct kv_observer *observer;    /* or NULL */
+    struct kv_limits limits;
+    uint64_t work, work_before;         /* of all changes; of those before this entry (kv/work.h) */
+    uint64_t read_work;                 /* of the reads in this entry's transactions */
+    const struct kv_listener *counted;  /* who gets the answer that is counted; or NULL */
+    uint64_t told;                      /* its bytes so far */
+    const struct kv_observer *observer; /* or NULL */
     const struct kv_call *observed; /* that is carried out; NULL: nobody wants to know its events */
     struct changes own_changes;
     const struct changes *changes; /* for readers: a draft has those of the real store */
@@ -128,6 +133,12 @@ static inline void kv_note_size(struct store *store, uint32_t size)
 {
     if (store->element_size_max < size)
         store->element_size_max = size;
+}
+
+/* Counts a step of long work that handles `size` bytes (kv/memory.h). */
+static inline void kv_step(const struct kv *kv, size_t size)
+{
+    memory_step_bytes(&kv->items.pages->memory, size);
 }
 
 /* kv_database(), for those that write. */

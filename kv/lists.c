@@ -2,6 +2,7 @@
 #include "kv/builder.h"
 #include "kv/bytes.h"
 #include "kv/job.h"
+#include "kv/work.h"
 
 struct range job_places(const struct kv_call *call, uint32_t count)
 {
@@ -142,8 +143,10 @@ void job_move_element(struct kv *kv, const struct job *job)
     }
     const uint32_t from = job_has(job, KV_AT_RIGHT) ? count - 1 : 0;
     collection_at(&list.elements, from, &element);
-    tell(job, &element.name);
     const uint32_t size = element.name.size;
+    if (!work_take(kv, job, (uint64_t)size * WORK_BYTE))
+        return;
+    tell(job, &element.name);
     uint8_t *bytes = job_scratch(kv, size + 1);
     memcpy(bytes, element.name.bytes, size);
     cut(kv, &list, from, 1);
@@ -241,7 +244,8 @@ static uint32_t find_next(struct walk *walk, const struct kv_argument *wanted)
     return NO_PLACE;
 }
 
-uint64_t job_search_max(const struct kv_call *call)
+/* How many elements the call looks at, at most. */
+static uint64_t search_max(const struct kv_call *call)
 {
     struct kv_argument arguments[3]; /* key, element, how many to look at */
 
@@ -274,23 +278,37 @@ struct matches {
     uint32_t count;
     uint32_t runs;     /* of such as stand together */
     uint32_t from, to; /* the places that enclose them */
-    uint64_t work;     /* of the whole call */
+    uint64_t passed;   /* the length of the search */
 };
 
-/* The work to cut a run out of a list: the rest of its page is hashed anew, which takes up to 16 µs.
- * Part of what a log means. */
-#define CUT_WORK 8192u
+/* A search is measured by its length: the bytes of the elements that it passes, and some more for
+ * each. To cut a run out of a list counts too, since the rest of its page is hashed anew. These
+ * numbers are part of what a log means. */
+#define ELEMENT_LENGTH UINT64_C(32)
+#define CUT_LENGTH UINT64_C(8192)
+#define LENGTH_A_WORK 4u                    /* so much is passed for one unit of kv/work.h */
+#define OLD_LENGTH_MAX (UINT64_C(48) << 20) /* of a change below level 5 */
 
-/* The work to search all of a list, or to build it anew. */
-static uint64_t work_of_all(const struct collection *list)
+/* To search all of a list, or to build it anew. */
+static uint64_t length_of(const struct collection *list)
 {
-    return collection_bytes(list) + (uint64_t)collection_count(list) * JOB_ELEMENT_WORK;
+    return collection_bytes(list) + collection_count(list) * ELEMENT_LENGTH;
 }
 
-static struct matches find_matches(const struct job *job, const struct collection *list)
+/* Many runs are not cut: the list is built anew. */
+static uint64_t work_to_remove(const struct kv_call *call, uint64_t runs, uint64_t length)
+{
+    const uint64_t cuts = work_times(runs, CUT_LENGTH);
+
+    return call->opcode != KV_CALL_LREM ? 0 : 2 * (cuts < length ? cuts : length);
+}
+
+/* Stops when it has passed more than `length_max`. */
+static struct matches find_matches(const struct job *job, const struct collection *list,
+                                   uint64_t length_max)
 {
     const bool is_backwards = job->call->numbers[0] < 0;
-    const uint64_t most = matches_max(job->call), seen_max = job_search_max(job->call);
+    const uint64_t most = matches_max(job->call), seen_max = search_max(job->call);
     const uint32_t count = collection_count(list);
     const uint32_t seen = seen_max < count ? (uint32_t)seen_max : count;
     struct kv_argument arguments[2]; /* key, element */
@@ -301,12 +319,12 @@ static struct matches find_matches(const struct job *job, const struct collectio
     struct matches found = { .wanted = arguments[1] };
     bool is_in_run = false;
     collection_walk(&walk, list, is_backwards ? count - seen : 0, seen, is_backwards);
-    for (uint32_t i = 0; found.count < most && found.work <= JOB_SEARCH_WORK_MAX &&
-                         collection_next(&walk, &element);
+    for (uint32_t i = 0;
+         found.count < most && found.passed <= length_max && collection_next(&walk, &element);
          i++) {
         const uint32_t place = is_backwards ? count - 1 - i : i;
         const bool is_equal = job_is_same(&element.name, &found.wanted);
-        found.work += JOB_ELEMENT_WORK + element.name.size;
+        found.passed += ELEMENT_LENGTH + element.name.size;
         found.runs += is_equal && !is_in_run;
         is_in_run = is_equal;
         if (!is_equal)
@@ -315,24 +333,57 @@ static struct matches find_matches(const struct job *job, const struct collectio
         found.to = found.count == 0 || !is_backwards ? place + 1 : found.to;
         found.count++;
     }
-    if (job->call->opcode == KV_CALL_LREM) {
-        const uint64_t cuts = found.work + (uint64_t)found.runs * CUT_WORK, all = work_of_all(list);
-        found.work = cuts < all ? cuts : all;
-    }
     return found;
 }
 
-uint64_t job_search_work(const struct job *job, const struct collection *list)
+/* Whether nodes below level 5 refuse the change. */
+static bool is_too_long(const struct job *job, const struct collection *list,
+                        const struct matches *found)
 {
-    return find_matches(job, list).work;
+    if (job->call->opcode != KV_CALL_LREM)
+        return found->passed > OLD_LENGTH_MAX;
+    return found->passed + found->runs * CUT_LENGTH > OLD_LENGTH_MAX &&
+           length_of(list) > OLD_LENGTH_MAX;
 }
 
-/* If the call is too much work, answers with an error. */
-static bool is_too_much(const struct job *job, const struct matches *found)
+/* A search may end at the first element or at the last, so it is not refused beforehand. Returns false
+ * if it has answered with an error. */
+static bool search(const struct kv *kv, const struct job *job, const struct collection *list,
+                   struct matches *found)
 {
-    if (found->work > JOB_SEARCH_WORK_MAX)
-        job_tell_error(job, KV_TOO_MUCH);
-    return found->work > JOB_SEARCH_WORK_MAX;
+    const bool is_old = !kv->store->limits.is_level_5 && job->call->opcode != KV_CALL_LPOS;
+    const uint64_t length_max = is_old ? OLD_LENGTH_MAX : work_left(kv, job) * LENGTH_A_WORK;
+
+    *found = find_matches(job, list, length_max);
+    work_count(kv, job, found->passed / LENGTH_A_WORK);
+    if (is_old ? is_too_long(job, list, found) : found->passed > length_max) {
+        work_refuse(job, is_old ? KV_BOUND_OLD_SEARCH : KV_BOUND_WORK);
+        return false;
+    }
+    return work_take(kv, job, work_to_remove(job->call, found->runs, length_of(list)));
+}
+
+/* Most searches end early, and those of a pipeline are to share entries. So a change is guessed to be as
+ * little work as is safe if each goes to the end. Not so for nodes below level 5, which it would stall. */
+uint64_t cost_search(const struct estimate *estimate)
+{
+    const struct kv_call *call = estimate->call;
+    struct opened list;
+
+    job_open_key(estimate->kv, &(struct job){ .call = call }, &estimate->key, &list);
+    const uint64_t all = collection_count(&list.elements) + estimate->pending.grown;
+    const uint64_t count = search_max(call) < all ? search_max(call) : all;
+    const uint64_t some = work_times(count, collection_longest(&list.elements) + ELEMENT_LENGTH);
+    uint64_t length = length_of(&list.elements) + estimate->pending.collection;
+
+    if (call->opcode == KV_CALL_LPOS && some < length)
+        length = some;
+    if (!estimate->kv->store->limits.is_level_5 && length > OLD_LENGTH_MAX)
+        length = OLD_LENGTH_MAX;
+    estimate->cost->work = length / LENGTH_A_WORK + work_to_remove(call, matches_max(call), length);
+    if (estimate->kv->store->limits.is_level_5 && call->opcode != KV_CALL_LPOS)
+        estimate->cost->work /= KV_WORK_MAX / 2 / KV_BATCH_WORK;
+    return count;
 }
 
 void job_insert_element(struct kv *kv, const struct job *job)
@@ -345,8 +396,8 @@ void job_insert_element(struct kv *kv, const struct job *job)
         return;
     job_open(kv, job, &list);
     const uint32_t count = collection_count(&list.elements);
-    const struct matches found = find_matches(job, &list.elements);
-    if (is_too_much(job, &found))
+    struct matches found;
+    if (!search(kv, job, &list.elements, &found))
         return;
     if (found.count == 0) {
         job_tell_number(job, count == 0 ? 0 : -1);
@@ -415,13 +466,12 @@ void job_remove_equal(struct kv *kv, const struct job *job)
     struct opened list;
 
     job_open(kv, job, &list);
-    const struct matches found = find_matches(job, &list.elements);
-    if (is_too_much(job, &found))
+    struct matches found;
+    if (!search(kv, job, &list.elements, &found))
         return;
     const uint64_t left = collection_bytes(&list.elements) -
                           (uint64_t)found.count * string_packed_size(found.wanted.size);
-    if (left > COLLECTION_PACKED_MAX &&
-        (uint64_t)found.runs * CUT_WORK > work_of_all(&list.elements))
+    if (left > COLLECTION_PACKED_MAX && found.runs * CUT_LENGTH > length_of(&list.elements))
         build_without(kv, &list, &found, left);
     else
         cut_runs(kv, &list, &found);
@@ -438,10 +488,12 @@ void job_find_element(const struct kv *kv, const struct job *job)
     struct walk walk;
 
     job_open(kv, job, &list);
-    const struct matches found = find_matches(job, &list.elements);
-    if (is_too_much(job, &found))
+    struct matches found;
+    if (!search(kv, job, &list.elements, &found))
         return;
     const uint32_t told = found.count > skipped ? found.count - (uint32_t)skipped : 0;
+    if (!told_fits(kv->store, job, (uint64_t)told * TOLD_PIECE_BYTES))
+        return;
     if (job_has(job, KV_TO_GIVEN))
         job_tell_array(job, told);
     else if (told == 0)

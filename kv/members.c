@@ -3,7 +3,9 @@
 #include <assert.h>
 #include <string.h>
 
-#define AHEAD 8u /* members that are under way from memory */
+#define AHEAD 8u             /* members that are under way from memory */
+#define STEP_ELEMENTS 64u    /* are merged in one step */
+#define COPY_ELEMENTS 65536u /* are copied at once */
 
 /* -- Sorting ----------------------------------------------------------------------------------- */
 
@@ -14,7 +16,18 @@ static bool is_before(const struct tree *tree, const struct keyed *a, const stru
         return a->key < b->key;
     string_read(tree->pages, a->packed, &names[0]);
     string_read(tree->pages, b->packed, &names[1]);
+    memory_step_bytes(&tree->pages->memory, names[0].size);
     return tree_compare_names(&names[0], &names[1]) < 0;
+}
+
+static void copy(const struct tree *tree, struct keyed *to, const struct keyed *from,
+                 uint32_t count)
+{
+    for (uint32_t at = 0, here; at < count; at += here) {
+        here = count - at < COPY_ELEMENTS ? count - at : COPY_ELEMENTS;
+        memcpy(to + at, from + at, here * sizeof(*to));
+        memory_step_bytes(&tree->pages->memory, here * sizeof(*to));
+    }
 }
 
 /* Merges the first `half` elements with the others; both parts are sorted. */
@@ -23,7 +36,7 @@ static void merge(const struct tree *tree, struct keyed *elements, uint32_t half
 {
     if (!is_before(tree, &elements[half], &elements[half - 1]))
         return;
-    memcpy(spare, elements, half * sizeof(*spare));
+    copy(tree, spare, elements, half);
     uint32_t left = 0, right = half;
     while (left < half && right < count) { /* no branch that processors would guess wrongly */
         const struct keyed *next = &elements[right], *kept = &spare[left];
@@ -34,8 +47,10 @@ static void merge(const struct tree *tree, struct keyed *elements, uint32_t half
         elements[left + right - half] = *taken[is_right];
         right += is_right;
         left += !is_right;
+        if ((left + right) % STEP_ELEMENTS == 0)
+            memory_step(&tree->pages->memory);
     }
-    memcpy(&elements[left + right - half], &spare[left], (half - left) * sizeof(*spare));
+    copy(tree, &elements[left + right - half], &spare[left], half - left);
 }
 
 void keyed_sort(const struct tree *tree, struct keyed *elements, uint32_t count,
@@ -45,6 +60,8 @@ void keyed_sort(const struct tree *tree, struct keyed *elements, uint32_t count,
         for (uint64_t i = 0; i + half < count; i += 2 * half) {
             const uint64_t here = count - i < 2 * half ? count - i : 2 * half;
             merge(tree, &elements[i], (uint32_t)half, (uint32_t)here, spare);
+            if (i % STEP_ELEMENTS == 0)
+                memory_step(&tree->pages->memory);
         }
 }
 
@@ -90,6 +107,7 @@ double score_join(enum kv_aggregate how, double a, double b)
 /* Sorted members are far from each other in memory: gets a later one meanwhile. */
 static uint8_t *packed_at(const struct members *members, uint32_t i)
 {
+    memory_step_bytes(&members->pages->memory, string_size(members->list[i].packed));
     if (i + AHEAD < members->count)
         __builtin_prefetch(members->list[i + AHEAD].packed);
     return members->list[i].packed;

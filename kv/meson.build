@@ -7,5 +7,5 @@ kv_lib = static_library('kv',
   'load.c',
   'members.c', 'memory.c', 'numbers.c', 'observe.c', 'pages.c', 'parts.c', 'prefetch.c', 'save.c', 'scan.c', 'sets.c',
   'slab.c', 'slot.c', 'sorted_sets.c', 'stream_elements.c', 'stream_fields.c', 'streams.c', 'strings.c', 'sweep.c', 'table.c', 'together.c', 'tree.c',
-  'users.c',
+  'users.c', 'work.c',
   include_directories: root_inc)

@@ -31,7 +31,7 @@ struct kv_event {
 struct kv_observer {
     void (*on_message)(void *context, const struct kv_message *message); /* NULL: ignored */
     void (*on_event)(void *context, const struct kv_event *event); /* NULL: events cost nothing */
-    void (*on_swap)(void *context); /* databases were exchanged or emptied. NULL: ignored */
+    void (*on_swap)(void *context);  /* databases were exchanged or emptied. NULL: ignored */
     void (*on_users)(void *context); /* users were changed (kv/users.h). NULL: ignored */
     void *context;
     uint64_t

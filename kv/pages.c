@@ -319,6 +319,7 @@ uint32_t string_write(struct pages *pages, const struct kv_argument *string, uin
         memcpy(copy->bytes, &bytes, sizeof(bytes));
     }
     memcpy(bytes, string->bytes, string->size);
+    memory_step_bytes(&pages->memory, string->size);
     encoded[0] = STRING_MARK_PAGE;
     bytes_store(encoded + 1, 4, id);
     return MARKED_SIZE;

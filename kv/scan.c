@@ -6,13 +6,15 @@
  * begins at a point whose lower 26 bits are 0. So a cursor stays valid when tables grow or shrink,
  * and on every node of the cluster.
  *
- * An array starts with its length. So the keys are walked twice: the first time, one bit for each
- * key records whether it matches. */
+ * An array starts with its length. So the keys are walked twice: to count those that match, and to
+ * tell them. */
 #include <assert.h>
 
 #include "kv/glob.h"
 #include "kv/job.h"
+#include "kv/work.h"
 
+#define STEP_SLOTS 512 /* are passed in one step */
 #define POINT_BITS 38
 _Static_assert((uint64_t)KV_SLOTS << POINT_BITS == KV_CURSOR_MAX + 1,
                "slot and point fill a cursor");
@@ -51,6 +53,8 @@ static bool skip_empty(struct key_walk *walk)
     while (walk->slot < KV_SLOTS && walk->kv->slots[walk->slot].table.keys == 0) {
         walk->slot++;
         walk->point = 0;
+        if (walk->slot % STEP_SLOTS == 0)
+            kv_step(walk->kv, 0);
     }
     return walk->slot < KV_SLOTS;
 }
@@ -62,6 +66,7 @@ static bool step(struct key_walk *walk, table_visit *visit, void *context)
         return false;
     if (walk->steps++ % KV_PREFETCH_MAX == 0)
         kv_prefetch_line(walk->kv, walk->slot, walk->point);
+    kv_step(walk->kv, 0);
     const struct table *table = &walk->kv->slots[walk->slot].table;
     walk->point = table_scan(table, &walk->kv->items, walk->point, visit, context);
     walk->slot += walk->point == 0;
@@ -89,31 +94,50 @@ bool job_may_show(const struct kv_call *call, const uint8_t *key, uint32_t key_s
     return false;
 }
 
+/* Keys and patterns are looked at twice. */
+static uint64_t work_to_search(uint64_t keys, uint64_t steps)
+{
+    return keys * (WORK_LOOK / 2) + steps * WORK_BYTE;
+}
+
+void job_count_search(const struct kv *kv, const struct job *job, uint64_t visited, uint64_t steps)
+{
+    kv_step(kv, 2 * steps);
+    work_count(kv, job, work_to_search(visited, steps));
+}
+
 struct search {
     const struct job *job;
     const struct kv *kv;
     struct glob glob;
     bool has_pattern;
-    uint32_t visited, matched;
+    uint64_t visited, matched, told;
     uint64_t bytes; /* size of the keys that matched */
-    uint32_t looked_at_again, told;
-    uint64_t matches[KV_FIND_KEYS_MAX / 64];
 };
 
-static void match(void *context, uint32_t handle)
+static bool matches(struct search *search, const struct kv_item *item)
+{
+    const struct kv_call *call = search->job->call;
+    const uint64_t steps = search->glob.steps;
+
+    if ((item->expires_ms != 0 && item->expires_ms <= search->kv->store->clock_ms) ||
+        !job_scans_type(call, item->type))
+        return false;
+    const bool is_match =
+        (!search->has_pattern || glob_matches(&search->glob, item->key, item->key_size)) &&
+        job_may_show(call, item->key, item->key_size, &search->glob.steps);
+    kv_step(search->kv, item->key_size + steps - search->glob.steps);
+    return is_match;
+}
+
+static void count_match(void *context, uint32_t handle)
 {
     struct search *search = (struct search *)context;
     const struct kv_item item = kv_item_at(search->kv, handle);
-    uint32_t i = search->visited++;
 
-    assert(i < KV_FIND_KEYS_MAX);
-    if ((item.expires_ms != 0 && item.expires_ms <= search->kv->store->clock_ms) ||
-        !job_scans_type(search->job->call, item.type))
+    search->visited++;
+    if (!matches(search, &item))
         return;
-    if ((search->has_pattern && !glob_matches(&search->glob, item.key, item.key_size)) ||
-        !job_may_show(search->job->call, item.key, item.key_size, &search->glob.steps))
-        return;
-    search->matches[i / 64] |= UINT64_C(1) << i % 64;
     search->matched++;
     search->bytes += item.key_size;
 }
@@ -122,9 +146,8 @@ static void tell_match(void *context, uint32_t handle)
 {
     struct search *search = (struct search *)context;
     const struct kv_item item = kv_item_at(search->kv, handle);
-    uint32_t i = search->looked_at_again++;
 
-    if ((search->matches[i / 64] >> i % 64 & 1) == 0 || search->told == search->matched)
+    if (search->told == search->matched || !matches(search, &item))
         return;
     job_tell_bytes(search->job, item.key, item.key_size);
     search->told++;
@@ -132,7 +155,8 @@ static void tell_match(void *context, uint32_t handle)
 
 static void tell_matches(struct search *search, struct key_walk from)
 {
-    job_tell_array(search->job, search->matched);
+    search->glob.steps = UINT64_MAX; /* they were enough the first time */
+    job_tell_array(search->job, (uint32_t)search->matched);
     while (search->told < search->matched)
         (void)step(&from, tell_match, search);
 }
@@ -169,17 +193,18 @@ void job_scan(const struct kv *kv, const struct job *job)
         to.slot = KV_SLOTS;
     for (int buckets = 0; buckets < SCAN_BUCKETS_MAX && skip_empty(&to); buckets++) {
         const struct key_walk before = to;
-        uint32_t matched = search.matched;
-        (void)step(&to, match, &search);
+        const uint64_t matched = search.matched;
+        (void)step(&to, count_match, &search);
         if (search.glob.steps == 0) {
             to = before;
             search.matched = matched;
             break;
         }
-        if (search.visited >= wanted || search.bytes >= SCAN_BYTES_MAX)
+        if (search.visited >= (uint64_t)wanted || search.bytes >= SCAN_BYTES_MAX)
             break;
     }
     (void)skip_empty(&to);
+    job_count_search(kv, job, search.visited, SCAN_STEPS_MAX - search.glob.steps);
     if (search.glob.steps == 0 && cursor_of(&to) == cursor_of(&from)) {
         job_tell_error(job, KV_TOO_MANY);
         return;
@@ -189,23 +214,31 @@ void job_scan(const struct kv *kv, const struct job *job)
     tell_matches(&search, from);
 }
 
+/* The pattern gets new steps for each bucket, which has about one key. */
 void job_find_keys(const struct kv *kv, const struct job *job)
 {
     const struct key_walk from = walk_from(kv, 0);
     struct key_walk to = from;
     struct search search;
+    uint64_t steps = 0;
 
     start(&search, kv, job, FIND_STEPS_MAX);
-    if (kv->keys > KV_FIND_KEYS_MAX) {
-        job_tell_error(job, KV_TOO_MANY);
+    if (!work_take(kv, job, work_to_search(kv->keys, KV_SLOTS)))
         return;
+    const uint64_t steps_max = work_left(kv, job) / WORK_BYTE;
+    while (search.glob.steps > 0 && steps <= steps_max) {
+        search.glob.steps = FIND_STEPS_MAX;
+        if (!step(&to, count_match, &search))
+            break;
+        steps += FIND_STEPS_MAX - search.glob.steps;
     }
-    while (step(&to, match, &search))
-        if (search.glob.steps == 0 || search.bytes > FIND_BYTES_MAX) {
-            job_tell_error(job, KV_TOO_MANY);
-            return;
-        }
-    tell_matches(&search, from);
+    work_count(kv, job, work_to_search(0, steps));
+    if (search.glob.steps == 0)
+        job_tell_error(job, KV_TOO_MANY);
+    else if (steps > steps_max)
+        work_refuse(job, KV_BOUND_WORK);
+    else if (told_fits(kv->store, job, search.bytes + search.matched * TOLD_PIECE_BYTES))
+        tell_matches(&search, from);
 }
 
 /* -- RANDOM ------------------------------------------------------------------------------------ */
@@ -274,6 +307,8 @@ void job_random(const struct kv *kv, const struct job *job)
 
     for (int i = 0; i < CHOICE_TRIES && item == ITEM_NONE && kv->keys > 0; i++) {
         item = choose_item(kv, random);
+        kv_step(kv, KV_SLOTS);
+        work_count(kv, job, KV_SLOTS);
         random = job_mix(random + UINT64_C(0x9e3779b97f4a7c15));
     }
     if (item == ITEM_NONE) {

@@ -1,6 +1,7 @@
 /* Calls about several sets, or sorted sets. */
 #include "kv/job.h"
 #include "kv/members.h"
+#include "kv/work.h"
 
 void job_move_member(struct kv *kv, const struct job *job)
 {
@@ -28,13 +29,13 @@ void job_move_member(struct kv *kv, const struct job *job)
 
 /* A set or a sorted set that a call combines with others. */
 struct source {
-    struct opened opened;
+    struct collection_value value;
     double weight;
 };
+_Static_assert(sizeof(struct source) <= JOB_SOURCE_BYTES, "kv/cost.c counts that");
 
 struct sources {
-    const struct job *job;
-    struct memory *memory;
+    struct pages *pages;
     enum kv_set_combination how;
     enum kv_aggregate scores;
     uint32_t count;
@@ -49,19 +50,21 @@ static void open_sources(const struct kv *kv, const struct job *job, uint32_t fi
                          struct sources *sources)
 {
     struct kv_argument argument;
+    struct found found;
     size_t at = 0;
 
-    *sources = (struct sources){ .job = job, .memory = &kv->items.pages->memory };
+    *sources = (struct sources){ .pages = kv->items.pages };
     sources->count = job->call->count / group - first;
-    sources->list =
-        (struct source *)memory_alloc(sources->memory, sources->count * sizeof *sources->list);
+    sources->list = (struct source *)memory_alloc(&sources->pages->memory,
+                                                  sources->count * sizeof *sources->list);
     for (uint32_t i = 0; kv_call_next(job->call, &at, &argument); i++) {
         if (i / group < first)
             continue;
         struct source *source = &sources->list[i / group - first];
         if (i % group == 0) {
-            job_open_key(kv, job, &argument, &source->opened);
-            source->weight = 1;
+            *source = (struct source){ { KV_TYPE_SET, false, (const uint8_t *)"", 0 }, 1 };
+            if (job_find(kv, &argument, &found))
+                source->value = kv_collection_of(&found.item);
         } else {
             source->weight = job_read_score(&argument);
         }
@@ -70,29 +73,36 @@ static void open_sources(const struct kv *kv, const struct job *job, uint32_t fi
 
 static void close_sources(const struct sources *sources)
 {
-    memory_release(sources->memory, sources->list, sources->count * sizeof *sources->list);
+    memory_release(&sources->pages->memory, sources->list, sources->count * sizeof *sources->list);
 }
 
-static const struct collection *set_of(const struct sources *sources, uint32_t i)
+/* Returns `set`. */
+static const struct collection *open_set(const struct sources *sources, uint32_t i,
+                                         struct collection *set)
 {
-    return &sources->list[i].opened.elements;
+    memory_step(&sources->pages->memory);
+    collection_open(set, sources->pages, &sources->list[i].value);
+    return set;
 }
 
 /* The set that has all members of the intersection, with the least others. */
 static uint32_t find_smallest(const struct sources *sources)
 {
-    uint32_t smallest = 0;
+    uint32_t smallest = 0, least = UINT32_MAX;
+    struct collection set;
 
-    for (uint32_t i = 1; i < sources->count; i++)
-        if (collection_count(set_of(sources, i)) < collection_count(set_of(sources, smallest)))
-            smallest = i;
+    for (uint32_t i = 0; i < sources->count; i++) {
+        const uint32_t count = collection_count(open_set(sources, i, &set));
+        smallest = count < least ? i : smallest;
+        least = count < least ? count : least;
+    }
     return smallest;
 }
 
 /* A member of a set has the score 1. */
 static double weighted(const struct source *source, const struct element *member)
 {
-    const bool is_set = source->opened.elements.type == KV_TYPE_SET;
+    const bool is_set = source->value.type == KV_TYPE_SET;
     const double score = source->weight * (is_set ? 1 : member->score);
 
     return score == score ? score : 0; /* 0 times infinity */
@@ -103,12 +113,13 @@ static double weighted(const struct source *source, const struct element *member
 static bool belongs(const struct sources *sources, struct element *member)
 {
     const bool is_wanted = sources->how == KV_SETS_INTERSECT;
+    struct collection set;
     struct element found;
 
     for (uint32_t i = 0; i < sources->count; i++) {
         if (i == sources->from)
             continue;
-        if (collection_get(set_of(sources, i), &member->name, &found) != is_wanted)
+        if (collection_get(open_set(sources, i, &set), &member->name, &found) != is_wanted)
             return false;
         if (is_wanted)
             member->score =
@@ -128,40 +139,77 @@ static void visit(void *context, const struct element *element)
 }
 
 /* What the members of set `i` take in the result, at most. Those of a set get a score if others have
- * one: 9 bytes. */
+ * one. */
 static void make_room(const struct sources *sources, uint32_t i, enum kv_type type,
                       struct members_room *room)
 {
-    const struct collection *set = set_of(sources, i);
-    const uint32_t count = collection_count(set);
+    struct collection set;
+    const uint64_t count = collection_count(open_set(sources, i, &set));
 
     room->count += count;
-    room->bytes += collection_bytes(set) + (set->type != type ? UINT64_C(9) * count : 0);
+    room->bytes += collection_bytes(&set) + (set.type != type ? JOB_SCORE_BYTES * count : 0);
 }
 
-/* Visits the members of one set, or of all if they are united. */
-static void combine(const struct kv *kv, const struct job *job, uint32_t first,
+/* Whether the entry has the work left for the sets from `sources->from` up to `end`. If not, answers
+ * with an error. Below level 5 all is allowed that can be counted. */
+static bool may_combine(const struct kv *kv, const struct job *job, const struct sources *sources,
+                        uint32_t end)
+{
+    const uint32_t others = sources->how == KV_SETS_UNITE ? 0 : sources->count - 1;
+    struct members_room all = { 0 };
+
+    for (uint32_t i = sources->from; i < end; i++)
+        make_room(sources, i, sources->list[i].value.type, &all);
+    if (all.count >= UINT32_MAX) {
+        work_refuse(job, KV_BOUND_WORK);
+        return false;
+    }
+    return work_take(
+        kv, job, work_to_build(all.count, all.bytes) + work_to_look(all.count, all.bytes, others));
+}
+
+/* A set that is named again adds nothing to a union without scores. An entry below level 5 may name
+ * one so often that no memory would hold all copies. */
+static bool is_repeated(const struct sources *sources, uint32_t i, enum kv_type type)
+{
+    return type == KV_TYPE_SET && sources->how == KV_SETS_UNITE && i > 0 &&
+           sources->list[i].value.bytes == sources->list[i - 1].value.bytes;
+}
+
+/* Visits the members of the sets from `sources->from` up to `end`. */
+static void build(struct sources *sources, uint32_t end, enum kv_type type,
+                  struct collection *result)
+{
+    struct members_room room = { 0 };
+    struct collection set;
+
+    for (uint32_t i = sources->from; i < end; i++)
+        if (!is_repeated(sources, i, type))
+            make_room(sources, i, type, &room);
+    members_start(&sources->members, sources->pages, type, &room);
+    for (; sources->from < end; sources->from++)
+        if (!is_repeated(sources, sources->from, type))
+            collection_each(open_set(sources, sources->from, &set), visit, sources);
+    members_end(&sources->members, sources->scores, result);
+}
+
+/* Of the members of one set, or of all if they are united. */
+static bool combine(const struct kv *kv, const struct job *job, uint32_t first,
                     struct collection *result)
 {
     const bool has_scores = job_takes_type(job->call, KV_TYPE_SORTED_SET);
-    const enum kv_type type = has_scores ? KV_TYPE_SORTED_SET : KV_TYPE_SET;
-    struct members_room room = { 0 };
     struct sources sources;
 
     open_sources(kv, job, first, has_scores ? 2 : 1, &sources);
     sources.how = (enum kv_set_combination)job->call->numbers[0];
     sources.scores = (enum kv_aggregate)job->call->numbers[1];
-    const bool unites = sources.how == KV_SETS_UNITE;
-    const uint32_t from = sources.how == KV_SETS_INTERSECT ? find_smallest(&sources) : 0;
-    const uint32_t end = unites ? sources.count : from + 1;
-
-    for (uint32_t i = from; i < end; i++)
-        make_room(&sources, i, type, &room);
-    members_start(&sources.members, kv->items.pages, type, &room);
-    for (sources.from = from; sources.from < end; sources.from++)
-        collection_each(set_of(&sources, sources.from), visit, &sources);
-    members_end(&sources.members, sources.scores, result);
+    sources.from = sources.how == KV_SETS_INTERSECT ? find_smallest(&sources) : 0;
+    const uint32_t end = sources.how == KV_SETS_UNITE ? sources.count : sources.from + 1;
+    const bool is_allowed = may_combine(kv, job, &sources, end);
+    if (is_allowed)
+        build(&sources, end, has_scores ? KV_TYPE_SORTED_SET : KV_TYPE_SET, result);
     close_sources(&sources);
+    return is_allowed;
 }
 
 void job_combine_sets(const struct kv *kv, const struct job *job)
@@ -176,28 +224,30 @@ void job_store_sets(struct kv *kv, const struct job *job)
     job_store_result(kv, job, combine);
 }
 
-/* With a limit, it is a search that may end early. */
+/* With a limit it may end early, so only the members up to that are sure to be looked for. */
 void job_count_common(const struct kv *kv, const struct job *job)
 {
-    const int64_t most = job->call->numbers[0] > 0 ? job->call->numbers[0] : INT64_MAX;
-    const uint64_t work_max = job->call->numbers[0] > 0 ? JOB_SEARCH_WORK_MAX : UINT64_MAX;
+    const uint64_t most = job->call->numbers[0] > 0 ? (uint64_t)job->call->numbers[0] : UINT64_MAX;
+    const uint64_t work_max = work_left(kv, job);
+    uint64_t common = 0, work = 0;
     struct sources sources;
+    struct collection set;
     struct element member;
     struct walk walk;
-    int64_t common = 0;
-    uint64_t work = 0;
 
     open_sources(kv, job, 0, 1, &sources);
     sources.from = find_smallest(&sources);
-    const struct collection *set = set_of(&sources, sources.from);
-    collection_walk(&walk, set, 0, collection_count(set), false);
-    while (common < most && work <= work_max && collection_next(&walk, &member)) {
+    const uint32_t count = collection_count(open_set(&sources, sources.from, &set));
+    const bool may_fit = work_to_look(count < most ? count : most, 0, sources.count) <= work_max;
+    collection_walk(&walk, &set, 0, count, false);
+    while (may_fit && common < most && work <= work_max && collection_next(&walk, &member)) {
         common += belongs(&sources, &member);
-        work += (uint64_t)sources.count * (member.name.size + JOB_MEMBER_WORK);
+        work += work_to_look(1, member.name.size, sources.count);
     }
-    if (work > work_max)
-        job_tell_error(job, KV_TOO_MUCH);
+    work_count(kv, job, work);
+    if (may_fit && work <= work_max)
+        job_tell_number(job, (int64_t)common);
     else
-        job_tell_number(job, common);
+        work_refuse(job, KV_BOUND_WORK);
     close_sources(&sources);
 }

@@ -3,6 +3,7 @@
 #include "kv/bytes.h"
 #include "kv/job.h"
 #include "kv/members.h"
+#include "kv/work.h"
 
 double job_read_score(const struct kv_argument *argument)
 {
@@ -222,7 +223,7 @@ void job_remove_members(struct kv *kv, const struct job *job)
     job_tell_number(job, (int64_t)range.size);
 }
 
-static void copy_range(const struct kv *kv, const struct job *job, uint32_t first,
+static bool copy_range(const struct kv *kv, const struct job *job, uint32_t first,
                        struct collection *result)
 {
     struct kv_argument keys[2];
@@ -238,11 +239,14 @@ static void copy_range(const struct kv *kv, const struct job *job, uint32_t firs
     const struct members_room room = { range.size,
                                        collection_bytes_before(&set.elements, to) -
                                            collection_bytes_before(&set.elements, from) };
+    if (!work_take(kv, job, work_to_build(room.count, room.bytes)))
+        return false;
     members_start(&members, kv->items.pages, KV_TYPE_SORTED_SET, &room);
     collection_walk(&walk, &set.elements, from, (uint32_t)range.size, false);
     while (collection_next(&walk, &member))
         members_add(&members, &member);
     members_end(&members, KV_TAKE_SUM, result);
+    return true;
 }
 
 /* The first key gets what the second one has in the range. */

@@ -8,6 +8,7 @@
  * a byte each, on average: so an answer is never much longer than the elements that it tells, which
  * costs rely on (told_by() in kv/streams.c). */
 #include "kv/streams.h"
+#include "kv/work.h"
 
 #define SHARED STREAM_SHARED
 #define SETS_MAX STREAM_SETS_MAX
@@ -68,11 +69,14 @@ static bool next_field(struct fields *fields, struct element *field)
 void stream_tell_entry(const struct job *job, const struct stream *stream,
                        struct stream_names *names, const struct element *entry)
 {
-    const struct stream_id id = stream_id_of(entry);
-    struct fields fields = fields_of(stream, names, entry), counted = fields;
     struct element field;
     uint32_t count = 0;
 
+    /* A change may tell one entry many times. That is work only where somebody listens. */
+    if (job->listener == NULL || !told_fits(stream->kv->store, job, 1))
+        return;
+    const struct stream_id id = stream_id_of(entry);
+    struct fields fields = fields_of(stream, names, entry), counted = fields;
     while (next_field(&counted, &field))
         count++;
     job_tell_array(job, 2);
@@ -81,6 +85,7 @@ void stream_tell_entry(const struct job *job, const struct stream *stream,
     while (next_field(&fields, &field)) {
         job_tell_bytes(job, field.name.bytes, field.name.size);
         job_tell_bytes(job, field.value.bytes, field.value.size);
+        kv_step(stream->kv, 0);
     }
 }
 
@@ -93,6 +98,7 @@ uint64_t stream_told(const struct stream *stream, struct stream_names *names,
 
     while (next_field(&fields, &field))
         told += 2 * JOB_ANSWER_BYTES + field.name.size + field.value.size;
+    kv_step(stream->kv, entry->value.size);
     return told;
 }
 

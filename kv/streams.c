@@ -110,6 +110,7 @@ void stream_open(const struct kv *kv, const struct job *job, const struct kv_arg
     const struct collection *elements = &stream->opened.elements;
     struct element first;
 
+    stream->kv = kv;
     job_open_key(kv, job, key, &stream->opened);
     stream->head = (struct stream_head){ .removed = 0 };
     if (collection_bytes(elements) == 0)
@@ -564,8 +565,6 @@ void job_read_streams(const struct kv *kv, const struct job *job)
 
 /* The fields of so many bytes of entries are not counted: each string takes a byte at least. */
 #define SURELY_SHORT (8u << 10)
-/* Nor of so many: an answer with them is too long, whatever their fields are (node_work_max()). */
-#define SURELY_LONG (64u << 20)
 /* Room for the heads of an answer without any entry. */
 #define HEADS_MIN (16 * JOB_ANSWER_BYTES)
 
@@ -577,8 +576,9 @@ uint64_t stream_bytes(const struct stream *stream, struct range range)
            collection_bytes_before(elements, (uint32_t)range.from);
 }
 
-/* The size of an answer with these entries. */
-static uint64_t told_by(const struct stream *stream, struct range range)
+/* The size of an answer with these entries; or less, if that is too long already. */
+static uint64_t told_by(const struct estimate *estimate, const struct stream *stream,
+                        struct range range)
 {
     const uint64_t bytes = stream_bytes(stream, range);
     struct stream_names names = { 0 };
@@ -588,20 +588,18 @@ static uint64_t told_by(const struct stream *stream, struct range range)
 
     if (bytes <= SURELY_SHORT)
         return bytes * (1 + JOB_ANSWER_BYTES);
-    if (bytes > SURELY_LONG)
+    if (cost_is_too_long(estimate, bytes))
         return bytes;
     collection_walk(&walk, &stream->opened.elements, (uint32_t)range.from, (uint32_t)range.size,
                     false);
-    while (collection_next(&walk, &entry))
+    while (!cost_is_too_long(estimate, told) && collection_next(&walk, &entry))
         told += stream_told(stream, &names, &entry);
     return told;
 }
 
 void stream_tells(const struct estimate *estimate, uint64_t told)
 {
-    told += estimate->pending.grown + HEADS_MIN;
-    estimate->cost->moved += told;
-    estimate->cost->told += told;
+    estimate->cost->told += told + cost_unknown(estimate) + HEADS_MIN;
 }
 
 void stream_tells_entries(const struct estimate *estimate, const struct stream *stream,
@@ -612,7 +610,7 @@ void stream_tells_entries(const struct estimate *estimate, const struct stream *
     const bool may_move =
         estimate->pending.longest > 0 && stream_bytes(stream, all) <= SURELY_SHORT;
 
-    stream_tells(estimate, told_by(stream, may_move ? all : wanted));
+    stream_tells(estimate, told_by(estimate, stream, may_move ? all : wanted));
 }
 
 void cost_get_entries(const struct estimate *estimate)

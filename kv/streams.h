@@ -17,6 +17,7 @@ struct stream_head {
 };
 
 struct stream {
+    const struct kv *kv;
     struct opened opened;
     struct stream_head head;
 };

@@ -103,6 +103,7 @@ void job_set_many(struct kv *kv, const struct job *job)
     }
     while (job_next_key(kv, job->call, 2, &keys, &key) &&
            kv_call_next(job->call, &keys.offset, &value)) {
+        kv_step(kv, key.size);
         struct place place = kv_find_place(kv, key.bytes, key.size);
         write_argument(kv, &place, &value, 0);
     }
@@ -143,7 +144,7 @@ static void overwrite(struct kv *kv, const struct job *job, struct found *old, u
 
     if (offset + bytes->size > size) /* no overflow: `offset` was a signed number */
         size = offset + bytes->size;
-    if (!job_is_too_long(job, size))
+    if (job_may_stretch(kv, job, old->item.value_size, size))
         job_tell_number(job, job_write_part(kv, job, old, offset, bytes));
 }
 

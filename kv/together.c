@@ -1,6 +1,7 @@
 /* Carries out several calls as one, if each watched key still has the expected version. */
 #include "kv/bytes.h"
 #include "kv/job.h"
+#include "kv/work.h"
 
 #define VERSION_SIZE 8
 
@@ -130,17 +131,28 @@ void job_together(struct kv *kv, const struct job *job)
 
     if (!begin(kv, job, &offset))
         return;
-    while (job_together_next(job->call, &offset, &inner))
+    while (job_together_next(job->call, &offset, &inner)) {
         kv_call(kv, &inner, job->listener);
+        kv_step(kv, 0);
+    }
 }
 
+/* It has the bounds of an entry, but is no part of one. */
 void job_together_read(const struct kv *kv, const struct job *job)
 {
+    struct store *store = kv->store;
+    const uint64_t of_entry = store->read_work;
     struct kv_call inner;
     size_t offset;
 
     if (!begin(kv, job, &offset))
         return;
-    while (job_together_next(job->call, &offset, &inner))
-        kv_ask(kv, &inner, job->clock_ms, job->listener);
+    const struct kv_listener counting = told_begin(store, job->listener);
+    store->read_work = 0;
+    while (job_together_next(job->call, &offset, &inner)) {
+        kv_ask(kv, &inner, job->clock_ms, &counting);
+        kv_step(kv, 0);
+    }
+    store->read_work = of_entry;
+    told_end(store);
 }

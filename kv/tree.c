@@ -598,6 +598,7 @@ bool tree_append(struct tree *tree, struct tree_tail *tail, const struct kv_argu
 {
     const uint64_t key = key_of_strings(tree, strings);
     struct tree_element element;
+    memory_step(&tree->pages->memory);
     if (!is_next(tree, tail, key, &strings[0]))
         return false;
     tree_write(tree, strings, &element);

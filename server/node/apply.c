@@ -57,9 +57,21 @@ static void observe(struct node *node, const struct entry *entry)
     kv_observe(node->kv, &node->observer);
 }
 
+void node_limit_store(struct node *node)
+{
+    const struct kv_limits limits = {
+        .is_level_5 = node->identity.feature_level >= ENTRY_LEVEL_0_3,
+        .answer_max = node_answer_max(node),
+    };
+
+    if (node->kv != NULL)
+        kv_set_limits(node->kv, &limits);
+}
+
 /* The entry's time takes effect before its changes. */
 static void begin_entry(struct node *node, const struct entry *entry)
 {
+    node_limit_store(node);
     observe(node, entry);
     kv_begin(node->kv, entry->clock_ms);
     node_retry_ended(node);

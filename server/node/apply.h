@@ -37,6 +37,8 @@ struct node;
 /* Applies a bounded amount of committed entries, and queues the replies. Returns whether it was
  * much. */
 bool node_apply(struct node *node);
+/* Tells the store the feature level and this node's limits, if there is a store. */
+void node_limit_store(struct node *node);
 /* Moves the log clock if no write does, and a key has expired, expired keys are still stored, or
  * the log lags behind the clock. */
 void node_expire(struct node *node);

@@ -1,5 +1,6 @@
 /* Applies a changed configuration while the node runs. Code that reads node->config at each use
  * needs nothing here. */
+#include "server/node/apply.h"
 #include "server/node/start.h"
 #include "server/node/state.h"
 
@@ -41,6 +42,7 @@ void node_on_config(struct node *node, const struct config_changes *changes,
     node_warn_of_public_keys(node);
     const struct clients_limits limits = node_client_limits(node);
     clients_change_limits(node->clients, &limits);
+    node_limit_store(node);
     if (limits.passwords != NULL)
         read_passwords_again(node);
     logger_write(&node->logger, LOGGER_INFO, "configuration read again", "changed=\"%s\"",

@@ -111,9 +111,6 @@ def long_searches_take_a_turn_each(build):
         before = int(cluster.nodes[0].status()["turns"])
         check(client.ask_all([["LPOS", "l", "none"]] * 50) == [b"$-1\r\n"] * 50, "none finds anything")
         check(int(cluster.nodes[0].status()["turns"]) - before >= 50, "others are heard between them")
-        client.ask_all([["RPUSH", "l", *["x" * 1000] * 1000]] * 41)
-        check(b"too much work" in client.ask("LREM", "l", 1, "none"), "a search has a limit")
-        eventually("that is logged", lambda: cluster.nodes[0].grep('msg="command refused".*a command that searches'))
 
 
 run(long_searches_take_a_turn_each, limits_are_each_nodes_own, a_large_value_does_not_end_its_leader,

@@ -212,7 +212,7 @@ def what_reaches_a_limit_is_logged(build):
             client.send(b"*3\r\n$3\r\nSET\r\n$1\r\nk\r\n$65537\r\n")
             check(b"ERR a value has at most 65536 bytes here (ValueBytes)" in client.raw(), "the limit is named")
         for node, why in ((leader, f"{forwarded}: eval: the script has taken"), (follower, f"{own}: a command on strings: .*ValueBytes"),
-                          (follower, f"{own}: mget: .*ClientMemoryBytes"), (leader, f"{forwarded}: [lr]push: .*StoreBytes"),
+                          (follower, f"{own}: a command on much data: .*ClientMemoryBytes"), (leader, f"{forwarded}: [lr]push: .*StoreBytes"),
                           (leader, f"{own}: setex: .*StoreBytes"), (leader, f"{forwarded}: hset: OOM"),
                           (follower, f"{own}: set: .*ValueBytes")):
             eventually(f"'{why}' is logged once", lambda: len(node.grep(f'msg="command refused" why="{why}')) == 1)

@@ -1,134 +1,8 @@
 /* A small call costs little, however large its collection is, and whatever else the store has. That
  * costs are bounds of any call is in kv_twin_call_test.c. */
-#include <check.h>
-#include <inttypes.h>
-#include <stdio.h>
-#include <stdlib.h>
-#include <string.h>
+#include "tests/unit/kv_said.h"
 
-#include "kv/draft.h"
-#include "kv/fields.h"
-#include "kv/job.h"
-#include "tests/unit/kv_counting_allocator.h"
-
-#define LENGTH_OF(array) ((int)(sizeof(array) / sizeof((array)[0])))
-#define LONG_SIZE 1000000u
-#define MEMBERS 20000u
 #define LITTLE 100000u /* far less than a long value, or all members */
-
-static const uint8_t hash_key[KV_HASH_KEY_SIZE] = "sixteen byte key";
-static struct counting counting;
-static struct kv_allocator allocator;
-static struct kv *kv;
-
-static void open_kv(void)
-{
-    counting = (struct counting){ .fill = 0xa5 };
-    allocator = counting_allocator(&counting);
-    kv = kv_new(&allocator, hash_key);
-}
-
-static void close_kv(void)
-{
-    kv_free(kv);
-    ck_assert_uint_eq(counting.blocks, 0);
-}
-
-/* -- Calls ------------------------------------------------------------------------------------- */
-
-/* Words are arguments. '' is an empty one, *5 has five bytes, =5 is a score, [5 the same as a bound,
- * #5 a number of 8 bytes, @5 the id 5-0, and ^5 a bit field that adds 1 to byte 5 unless it is full. */
-struct said {
-    enum kv_opcode opcode;
-    const char *words;
-    int64_t numbers[2];
-    uint16_t options;
-};
-
-static struct kv_argument argument_of(const char *word, uint32_t size)
-{
-    static uint8_t bytes[LONG_SIZE];
-    const uint64_t number = strtoull(word + 1, NULL, 10);
-    const double score = (double)number;
-
-    memset(bytes, 0, KV_FIELD_SIZE);
-    switch (word[0]) {
-    case '\'':
-        return (struct kv_argument){ bytes, 0 };
-    case '*':
-        memset(bytes, 0xff, number);
-        return (struct kv_argument){ bytes, (uint32_t)number };
-    case '=':
-    case '[':
-        memcpy(bytes, &score, 8);
-        return (struct kv_argument){ bytes, word[0] == '=' ? 8 : 9 };
-    case '#':
-    case '@':
-        bytes_store(bytes, 8, number);
-        return (struct kv_argument){ bytes, word[0] == '#' ? 8 : 16 };
-    case '^':
-        kv_field_encode(&(struct kv_field){ .action = KV_FIELD_ADD,
-                                            .overflow = KV_FIELD_FAIL,
-                                            .bits = 8,
-                                            .offset = 8 * number,
-                                            .number = 1 },
-                        bytes);
-        return (struct kv_argument){ bytes, KV_FIELD_SIZE };
-    default:
-        return (struct kv_argument){ (const uint8_t *)word, size };
-    }
-}
-
-/* Valid until the next one is made. */
-static struct kv_call make(const struct said *said)
-{
-    static uint8_t bytes[2 * LONG_SIZE];
-    struct kv_call call = { .opcode = said->opcode,
-                            .options = said->options,
-                            .value_max = 2 * LONG_SIZE,
-                            .numbers = { said->numbers[0], said->numbers[1] },
-                            .arguments = bytes };
-
-    for (const char *word = said->words; *word != '\0'; call.count++) {
-        const uint32_t size = (uint32_t)strcspn(word, " ");
-        const struct kv_argument argument = argument_of(word, size);
-        call.arguments_size += kv_argument_encode(&argument, bytes + call.arguments_size);
-        word += size + (word[size] == ' ');
-    }
-    if (!kv_call_is_proper(&call))
-        ck_abort_msg("%s is not proper", said->words);
-    return call;
-}
-
-struct heard {
-    uint64_t size;
-    struct kv_answer first;
-};
-
-static void hear(void *context, const struct kv_answer *answer)
-{
-    struct heard *heard = (struct heard *)context;
-
-    if (heard->size == 0)
-        heard->first = *answer;
-    heard->size += JOB_ANSWER_BYTES + answer->size;
-}
-
-static struct heard run(const struct said *said)
-{
-    const struct kv_call call = make(said);
-    struct heard heard = { 0 };
-
-    kv_call(kv, &call, &(struct kv_listener){ hear, &heard });
-    return heard;
-}
-
-#define SAID(opcode_, ...) (&(struct said){ .opcode = KV_CALL_##opcode_, .words = __VA_ARGS__ })
-#define RUN(...) run(SAID(__VA_ARGS__))
-#define ROW(opcode_, ...) \
-    { \
-        .opcode = KV_CALL_##opcode_, .words = __VA_ARGS__ \
-    }
 
 /* Carries out both calls, and returns what the second was to cost while the first was under way.
  * `first` may be NULL. */
@@ -146,6 +20,8 @@ static struct kv_cost run_after(const struct said *first, const struct said *sai
         .grown = cost.grown,
         .given = cost.given,
         .element = cost.element,
+        .added = cost.added,
+        .collection = cost.collection,
     };
     call = make(said);
     kv_call_cost(kv, &call, &pending, &cost);
@@ -161,26 +37,9 @@ static void check_little(const struct said *first, const struct said *said)
 {
     const struct kv_cost cost = run_after(first, said);
 
-    ck_assert_msg(cost.told < LITTLE && cost.moved < LONG_SIZE && cost.grown < LITTLE,
-                  "opcode %d, %s: tells %" PRIu64 ", moves %" PRIu64 ", adds %" PRIu64,
-                  said->opcode, said->words, cost.told, cost.moved, cost.grown);
-}
-
-/* The list l, the set s, the sorted set z and the hash h, of m0, m1 and so on. */
-static void fill(void)
-{
-    char words[64];
-
-    for (uint32_t i = 0; i < MEMBERS; i++) {
-        (void)snprintf(words, sizeof words, "l m%u", i);
-        RUN(LPUSH, words, .options = KV_AT_RIGHT);
-        words[0] = 's';
-        RUN(SADD, words);
-        (void)snprintf(words, sizeof words, "z =%u m%u", i, i);
-        RUN(ZADD, words);
-        (void)snprintf(words, sizeof words, "h m%u v", i);
-        RUN(HSET, words);
-    }
+    ck_assert_msg(cost.told < LITTLE && cost.work < 8 * LONG_SIZE && cost.grown < LITTLE,
+                  "opcode %d, %s: tells %" PRIu64 ", works %" PRIu64 ", adds %" PRIu64,
+                  said->opcode, said->words, cost.told, cost.work, cost.grown);
 }
 
 /* -- Long values elsewhere --------------------------------------------------------------------- */
@@ -297,61 +156,6 @@ END_TEST
 
 /* -- Searches ---------------------------------------------------------------------------------- */
 
-static struct kv_cost cost_in(struct kv_draft *draft, const struct said *said)
-{
-    const struct kv_call call = make(said);
-    struct kv_cost cost;
-
-    kv_draft_cost(draft, &call, &cost);
-    kv_draft_call(draft, &call, NULL);
-    return cost;
-}
-
-/* The list is too long to be searched to its other end. */
-static void fill_beyond_a_search(void)
-{
-    RUN(LPUSH, "l last");
-    for (uint32_t i = 0; i < 70; i++)
-        RUN(LPUSH, "l *1000000");
-    RUN(LPUSH, "l first");
-}
-
-static const struct said near_an_end[] = {
-    ROW(LPOS, "l last", { -1 }),
-    ROW(LINSERT, "l first new"),
-    ROW(LREM, "l first", { 1 }),
-    ROW(LREM, "l last", { -1 }),
-};
-
-static const struct said too_far[] = {
-    ROW(LPOS, "l last", { 1 }),
-    ROW(LINSERT, "l last new"),
-    ROW(LREM, "l first", { 0 }),
-    ROW(LREM, "l first", { -1 }),
-};
-
-START_TEST(a_search_is_limited_by_what_it_looks_at)
-{
-    struct kv_draft *draft = kv_draft_new(&allocator, hash_key);
-
-    fill_beyond_a_search();
-    const uint64_t digest = kv_digest(kv);
-    for (int i = 0; i < LENGTH_OF(too_far); i++) {
-        const struct kv_answer answer = run(&too_far[i]).first;
-        ck_assert(answer.type == KV_ANSWER_ERROR && answer.error == KV_TOO_MUCH);
-        ck_assert_uint_eq(kv_digest(kv), digest);
-    }
-    kv_draft_begin(draft, kv, 1);
-    for (int i = 0; i < LENGTH_OF(near_an_end); i++)
-        ck_assert_uint_lt(cost_in(draft, &near_an_end[i]).moved, LITTLE);
-    kv_draft_end(draft);
-    kv_draft_free(draft);
-    for (int i = 0; i < LENGTH_OF(near_an_end); i++)
-        ck_assert_uint_lt(run_after(NULL, &near_an_end[i]).moved, 64u << 20); /* node_work_max() */
-    ck_assert_int_eq(RUN(LLEN, "l").first.number, 71);
-}
-END_TEST
-
 START_TEST(a_search_with_a_length_costs_that)
 {
     fill();
@@ -359,39 +163,76 @@ START_TEST(a_search_with_a_length_costs_that)
 }
 END_TEST
 
-START_TEST(a_count_with_a_limit_is_a_search)
-{
-    char words[1000] = "s";
+/* -- What writes under way bring to a key ------------------------------------------------------ */
 
+static const struct said bringing[] = {
+    ROW(RENAME, "s t"),
+    ROW(COPY, "s t"),
+    ROW(SSTORE, "t s", { KV_SETS_UNITE }),
+    ROW(SADD, "t {20000 m%"),
+};
+
+static const struct said copying[] = {
+    ROW(SSTORE, "d t t t2", { KV_SETS_UNITE }),
+    ROW(SSTORE, "d t none", { KV_SETS_SUBTRACT }),
+    ROW(ZSTORE, "d '' t =1 t =2", { KV_SETS_UNITE }),
+    ROW(ZSTORE, "d '' t =1 t =2", { KV_SETS_INTERSECT }),
+};
+
+/* The bound also covers what a call needs only while it runs. */
+START_TEST(a_copy_is_charged_for_what_comes_to_its_key)
+{
+    const struct said *first = &bringing[_i / LENGTH_OF(copying)];
+    struct kv_cost before, cost;
+
+    RUN(SADD, "s {20000 m%");
+    struct kv_call call = make(first);
+    kv_call_cost(kv, &call, NULL, &before);
+    call = make(&copying[_i % LENGTH_OF(copying)]);
+    kv_call_cost(kv, &call,
+                 &(struct kv_pending){ .added = before.added, .collection = before.collection },
+                 &cost);
+    (void)run(first);
+    call = make(&copying[_i % LENGTH_OF(copying)]);
+    kv_call_cost(kv, &call, NULL, &before);
+    const uint64_t bytes = counting.bytes_max = counting.bytes;
+    ck_assert_int_eq(run(&copying[_i % LENGTH_OF(copying)]).first.number, MEMBERS);
+    ck_assert_uint_le(counting.bytes_max - bytes, cost.grown);
+    ck_assert_uint_le(counting.bytes_max - bytes, before.grown + 2 * 65536); /* and two blocks */
+    ck_assert_uint_ge(counting.bytes_max - bytes, before.grown / 2);
+}
+END_TEST
+
+START_TEST(a_pop_is_charged_for_what_comes_to_its_key)
+{
     fill();
-    check_all_little(SAID(SINTERCARD, "s", { 1 }), 1);
-    for (size_t i = 1; i < 100; i++)
-        memcpy(words + 2 * i - 1, " s", 3);
-    ck_assert_uint_lt(run_after(NULL, SAID(SINTERCARD, words, { 10 })).moved, 64u << 20);
-    ck_assert_int_eq(RUN(SINTERCARD, words, { MEMBERS }).first.error, KV_TOO_MUCH);
+    (void)run_after(SAID(RENAME, "l t"), SAID(LPOP, "t", { 0, MEMBERS }, KV_TO_GIVEN));
+    (void)run_after(SAID(COPY, "z t"), SAID(ZPOP, "t", { 0, MEMBERS }, KV_TO_GIVEN));
+}
+END_TEST
+
+static struct kv_cost exact_cost(const struct said *said)
+{
+    const struct kv_call call = make(said);
+    struct kv_cost cost;
+
+    kv_call_cost(kv, &call, &(struct kv_pending){ .is_exact = true }, &cost);
+    return cost;
+}
+
+START_TEST(only_a_new_expiry_takes_memory)
+{
+    const struct said *expire = SAID(EXPIRE, "k", { 1000 }, KV_AT_FROM_NOW);
+
+    RUN(SET, "k v");
+    ck_assert(exact_cost(expire).grown > 0 && exact_cost(expire).uses_reserve);
+    ck_assert_uint_eq(exact_cost(SAID(EXPIRE, "k", { 0 }, KV_AT_FROM_NOW)).grown, 0);
+    (void)run(expire);
+    ck_assert_uint_eq(exact_cost(expire).grown, 0);
 }
 END_TEST
 
 /* -- Bits -------------------------------------------------------------------------------------- */
-
-/* Half of the bits are set already, and come first. */
-START_TEST(a_script_pays_for_one_copy_of_a_bitmap)
-{
-    struct kv_draft *draft = kv_draft_new(&allocator, hash_key);
-    uint64_t moved = 0;
-
-    RUN(SET, "b *1000000");
-    kv_draft_begin(draft, kv, 1);
-    for (int64_t i = 0; i < 100; i++) {
-        moved += cost_in(draft, SAID(CHANGE_FIELDS, "b ^5000")).moved;
-        moved += cost_in(draft, SAID(SET_BIT, "b", { 77 * i, i < 50 }, KV_IN_PARTS)).moved;
-    }
-    ck_assert_uint_gt(moved, 2 * LONG_SIZE);
-    ck_assert_uint_lt(moved, 3 * LONG_SIZE);
-    kv_draft_end(draft);
-    kv_draft_free(draft);
-}
-END_TEST
 
 START_TEST(bit_fields_change_in_place)
 {
@@ -399,7 +240,7 @@ START_TEST(bit_fields_change_in_place)
 
     RUN(SET_BIT, "b", { 8 * LONG_SIZE - 1, 0 });
     const uint64_t version = kv->store->last_version;
-    ck_assert_uint_gt(run_after(NULL, add).moved, LONG_SIZE);
+    check_little(NULL, add);
     check_little(NULL, add);
     ck_assert_uint_eq(kv->store->last_version, version + 2);
     const struct kv_answer value = RUN(GET, "b").first;
@@ -450,7 +291,7 @@ START_TEST(pending_entries_of_a_consumer_go_in_runs)
     }
     RUN(COPY, "x y");
     removals = 0;
-    check_little(NULL, SAID(XGROUP, "x g gone", { KV_GROUP_DELETE_CONSUMER }));
+    RUN(XGROUP, "x g gone", { KV_GROUP_DELETE_CONSUMER });
     ck_assert_uint_eq(removals, LENGTH_OF(runs) + 3);
     ck_assert_int_eq(RUN(XPENDING, "x g @0 @99999", { MEMBERS }).first.number, 12);
     ck_assert_int_eq(RUN(XPENDING, "x g @0 @99999 stays", { MEMBERS }).first.number, 12);
@@ -478,6 +319,21 @@ START_TEST(reading_again_costs_what_the_consumer_may_have)
     check_little(SAID(XREADGROUP, "x '' g me", { 5 }), again);
     (void)run_after(SAID(XREADGROUP, "x '' g me", { 5000 }), again);
     (void)run_after(SAID(XAUTOCLAIM, "x g you @0", { 0, 3000 }), SAID(XREADGROUP, "x @0 g you"));
+}
+END_TEST
+
+START_TEST(a_group_that_is_set_back_has_entries_to_give)
+{
+    struct kv_cost cost;
+
+    fill_stream();
+    RUN(XGROUP, "x g ''", { KV_GROUP_SET_ID });
+    const struct kv_pending pending = {
+        .collection = exact_cost(SAID(XGROUP, "x g @0", { KV_GROUP_SET_ID })).collection
+    };
+    const struct kv_call call = make(SAID(XREADGROUP, "x '' g me", { 5000 }));
+    kv_call_cost(kv, &call, &pending, &cost);
+    ck_assert_uint_ge(cost.pending, 5000 * KV_PENDING_BYTES);
 }
 END_TEST
 
@@ -509,16 +365,6 @@ START_TEST(a_list_that_loses_many_is_built_anew)
 }
 END_TEST
 
-START_TEST(cuts_count_in_a_list_too_long_to_be_built_anew)
-{
-    fill_beyond_a_search();
-    for (uint32_t i = 0; i < 10000; i++)
-        RUN(LPUSH, "l x y");
-    ck_assert_int_eq(RUN(LREM, "l x", { 10000 }).first.error, KV_TOO_MUCH);
-    ck_assert_int_eq(RUN(LREM, "l x", { 1000 }).first.number, 1000);
-}
-END_TEST
-
 int main(void)
 {
     TCase *tc = tcase_create("cost");
@@ -531,16 +377,17 @@ int main(void)
                         LENGTH_OF(reaching));
     tcase_add_test(tc, a_range_costs_what_it_has);
     tcase_add_test(tc, an_intersection_costs_what_its_smallest_set_has);
-    tcase_add_test(tc, a_search_is_limited_by_what_it_looks_at);
     tcase_add_test(tc, a_search_with_a_length_costs_that);
-    tcase_add_test(tc, a_count_with_a_limit_is_a_search);
-    tcase_add_test(tc, a_script_pays_for_one_copy_of_a_bitmap);
+    tcase_add_loop_test(tc, a_copy_is_charged_for_what_comes_to_its_key, 0,
+                        LENGTH_OF(bringing) * LENGTH_OF(copying));
+    tcase_add_test(tc, a_pop_is_charged_for_what_comes_to_its_key);
+    tcase_add_test(tc, only_a_new_expiry_takes_memory);
+    tcase_add_test(tc, a_group_that_is_set_back_has_entries_to_give);
     tcase_add_test(tc, bit_fields_change_in_place);
     tcase_add_test(tc, pending_entries_of_a_consumer_go_in_runs);
     tcase_add_test(tc, full_information_costs_what_its_count_allows);
     tcase_add_test(tc, reading_again_costs_what_the_consumer_may_have);
     tcase_add_loop_test(tc, a_list_that_loses_many_is_built_anew, 0, 3);
-    tcase_add_test(tc, cuts_count_in_a_list_too_long_to_be_built_anew);
 
     Suite *suite = suite_create("kv_cost");
     suite_add_tcase(suite, tc);

@@ -14,7 +14,8 @@
 
 struct counting {
     uint8_t fill;
-    uint64_t bytes; /* taken and not given back */
+    uint64_t bytes;     /* taken and not given back */
+    uint64_t bytes_max; /* of that, ever: set at will */
     uint64_t blocks;
     uint64_t bytes_asked; /* taken or resized to, ever: set to 0 at will */
     uint64_t calls;       /* of any of the three: set to 0 at will */
@@ -34,6 +35,8 @@ static void *counting_alloc(void *context, size_t size)
     block->size = size;
     memset(block + 1, counting->fill, size);
     counting->bytes += size;
+    if (counting->bytes_max < counting->bytes)
+        counting->bytes_max = counting->bytes;
     counting->blocks++;
     counting->bytes_asked += size;
     counting->calls++;

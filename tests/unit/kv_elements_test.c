@@ -6,8 +6,8 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "kv/job.h"
 #include "kv/kv_state.h"
+#include "kv/work.h"
 #include "tests/unit/kv_counting_allocator.h"
 
 static const uint8_t hash_key[KV_HASH_KEY_SIZE] = "sixteen byte key";
@@ -494,7 +494,7 @@ START_TEST(sets_to_look_into_cost_work)
             kv_argument_encode(&(struct kv_argument){ (const uint8_t *)(i == 0 ? "k" : "none"), 1 },
                                bytes + made.arguments_size);
     kv_call_cost(kv, &made, NULL, &cost);
-    ck_assert_uint_gt(cost.moved, UINT64_C(32) * MEMBERS * OTHERS);
+    ck_assert_uint_gt(cost.work, UINT64_C(32) * MEMBERS * OTHERS);
     close_kv(kv, &counting);
 }
 END_TEST
@@ -517,8 +517,6 @@ static void ignore(void *context, const struct kv_answer *answer)
     (void)context;
     ck_assert_int_ne(answer->type, KV_ANSWER_ERROR);
 }
-
-#define LOOK_WORK 64 /* as in kv/cost.c */
 
 static void add_argument(struct kv_call *made, const void *argument, uint32_t size)
 {
@@ -544,27 +542,6 @@ static void add_scored(struct kv *kv, const char *key, uint32_t count)
     }
     kv_call(kv, &made, NULL);
 }
-
-/* An entry gets as many members for a new set as for a large one: each is put into a tree. */
-START_TEST(members_of_a_new_set_cost_as_much_as_of_a_large_one)
-{
-    enum { MEMBERS = 100 };
-    struct counting counting = { .fill = 0xa5 };
-    struct kv *kv = open_kv(&counting);
-    static uint8_t bytes[4096];
-    struct kv_call made = { .opcode = KV_CALL_SADD, .arguments = bytes };
-    struct kv_cost of_new, of_large;
-    char name[24];
-    add_argument(&made, "k", 1);
-    for (uint32_t i = 0; i < MEMBERS; i++)
-        add_argument(&made, name, (uint32_t)snprintf(name, sizeof(name), "another %u", i));
-    kv_call_cost(kv, &made, NULL, &of_new);
-    add_members(kv, 0, 1000);
-    kv_call_cost(kv, &made, NULL, &of_large);
-    ck_assert_uint_eq(of_new.moved, of_large.moved);
-    close_kv(kv, &counting);
-}
-END_TEST
 
 /* Enough for several buckets (kv/builder.h). */
 START_TEST(a_loaded_sorted_set_finds_each_member)
@@ -628,8 +605,8 @@ START_TEST(no_combination_looks_up_more_than_it_costs)
             kv_call(kv, &made, &listener);
         else
             kv_ask(kv, &made, 0, &listener);
-        ck_assert_msg(looks * LOOK_WORK <= cost.moved, "round %u: %" PRIu64 " of %" PRIu64, round,
-                      looks * LOOK_WORK, cost.moved);
+        ck_assert_msg(looks * WORK_LOOK <= cost.work, "round %u: %" PRIu64 " of %" PRIu64, round,
+                      looks * WORK_LOOK, cost.work);
     }
     close_kv(kv, &counting);
 }
@@ -649,7 +626,6 @@ int main(void)
     tcase_add_test(tc, a_full_set_takes_no_more);
     tcase_add_test(tc, a_large_hash_is_saved_in_parts);
     tcase_add_test(tc, sets_to_look_into_cost_work);
-    tcase_add_test(tc, members_of_a_new_set_cost_as_much_as_of_a_large_one);
     tcase_add_test(tc, a_loaded_sorted_set_finds_each_member);
     tcase_add_loop_test(tc, no_combination_looks_up_more_than_it_costs, 0, 4);
     tcase_add_test(tc, no_sum_makes_a_field_too_long_for_a_snapshot);

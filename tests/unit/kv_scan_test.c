@@ -248,9 +248,9 @@ START_TEST(a_scan_is_charged_for_the_keys_that_it_wants)
         set(0, i, 0);
     struct kv_cost few = cost_of_scan(10), many = cost_of_scan(1000), all = cost_of_scan(INT64_MAX);
     ck_assert_uint_gt(many.told, 10 * few.told);
-    ck_assert_uint_gt(many.moved, 10 * few.moved);
+    ck_assert_uint_gt(many.work, 10 * few.work);
     ck_assert_uint_lt(all.told, 2 * many.told); /* it gets a part */
-    ck_assert_uint_lt(all.moved, 2 * many.moved);
+    ck_assert_uint_lt(all.work, 2 * many.work);
     end();
 }
 END_TEST
@@ -335,7 +335,7 @@ static void find_all(void)
     kv_ask(world.kv[0], &call, 0, &listener);
 }
 
-START_TEST(all_keys_are_found_unless_they_are_too_many)
+START_TEST(all_keys_are_found_unless_the_answer_is_too_long)
 {
     start(1);
     find_all();
@@ -345,15 +345,16 @@ START_TEST(all_keys_are_found_unless_they_are_too_many)
     for (uint32_t i = 0; i < KEYS_MAX; i++)
         ck_assert_uint_eq(world.told[i], 1);
     ck_assert_uint_eq(world.cursor, 0);
-    for (uint32_t i = KEYS_MAX; i < KV_FIND_KEYS_MAX; i++)
+    for (uint32_t i = KEYS_MAX; i < 70000; i++)
         set(0, i, 1);
-    kv_begin(world.kv[0], 1);
+    kv_begin(world.kv[0], 1); /* most of these stay, as dead keys */
+    kv_set_limits(world.kv[0], &(struct kv_limits){ .answer_max = 32 * KEYS_MAX });
     find_all();
     ck_assert_uint_eq(world.cursor, 0);
-    for (uint32_t i = KV_FIND_KEYS_MAX; i <= KV_FIND_KEYS_MAX + KV_EXPIRE_MAX; i++)
-        set(0, i, 0);
+    ck_assert_uint_eq(world.told[KEYS_MAX - 1], 2);
+    kv_set_limits(world.kv[0], &(struct kv_limits){ .answer_max = 16 * KEYS_MAX });
     find_all();
-    ck_assert_uint_eq(world.cursor, 1 + KV_TOO_MANY);
+    ck_assert_uint_eq(world.cursor, 1 + KV_TOO_MUCH);
     end();
 }
 END_TEST
@@ -412,7 +413,7 @@ int main(void)
     tcase_add_test(tc, a_scan_that_wants_all_gets_a_part);
     tcase_add_test(tc, a_scan_is_charged_for_the_keys_that_it_wants);
     tcase_add_test(tc, a_pattern_that_takes_too_long_is_an_error);
-    tcase_add_test(tc, all_keys_are_found_unless_they_are_too_many);
+    tcase_add_test(tc, all_keys_are_found_unless_the_answer_is_too_long);
     tcase_add_loop_test(tc, each_key_is_drawn_about_as_often_as_any_other, 0, 5);
     tcase_add_test(tc, no_dead_key_is_drawn);
 

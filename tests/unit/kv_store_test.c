@@ -471,7 +471,6 @@ START_TEST(a_kept_value_is_copied_once_before_it_changes_in_place)
     struct kv *kv = kv_new(&allocator, hash_key);
     static uint8_t entry[2 * KV_KEPT_BYTES_MIN], before[sizeof(entry)];
     struct kv_value value;
-    struct kv_cost first, next;
     const struct kv_call first_bit = setting_bit(0);
     const struct kv_call longer = setting_bit(8 * (int64_t)sizeof(entry));
     const struct kv_call longer_still = setting_bit(8 * (int64_t)sizeof(entry) + 8);
@@ -481,15 +480,11 @@ START_TEST(a_kept_value_is_copied_once_before_it_changes_in_place)
     memcpy(before, entry, sizeof(entry));
     (void)set_at(kv, entry, sizeof(entry) - 1);
     ck_assert_int_eq(keeping.kept_count, 1);
-    kv_call_cost(kv, &first_bit, 0, &first);
     kv_call(kv, &first_bit, NULL);
     ck_assert_int_eq(keeping.kept_count, 0);
     ck_assert(memcmp(entry, before, sizeof(entry)) == 0);
     ck_assert(get(kv, "k", &value));
     ck_assert_uint_eq(value.bytes[0], 'a' | 0x80);
-    kv_call_cost(kv, &first_bit, 0, &next);
-    ck_assert_uint_ge(first.moved, sizeof(entry));
-    ck_assert_uint_lt(next.moved, 4096);
 
     kv_call(kv, &longer, NULL);
     ck_assert(get(kv, "k", &value));

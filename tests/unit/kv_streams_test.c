@@ -234,7 +234,7 @@ START_TEST(a_backlog_is_given_in_parts)
         const struct kv_call made = make(KV_CALL_XREADGROUP, arguments, 4, (int64_t[]){ 0, 0 });
         uint32_t count = 0;
         kv_call_cost(kv, &made, NULL, &cost);
-        ck_assert_uint_le(cost.moved, 32u << 20);
+        ck_assert_uint_le(cost.work, 32u << 20);
         kv_call(kv, &made, &(struct kv_listener){ .tell = count_entries, .context = &count });
         ck_assert_uint_eq(count, backlogs[_i].given[i]);
     }
@@ -250,7 +250,7 @@ static const struct part {
     uint32_t count;
     struct kv_argument arguments[4];
     int64_t numbers[2];
-    uint64_t told_max, moved_max;
+    uint64_t told_max, work_max;
 } parts[] = {
     { "XRANGE",
       KV_CALL_XRANGE,
@@ -318,8 +318,8 @@ START_TEST(a_part_of_a_stream_costs_no_more_than_that)
         const struct kv_pending pending = { .longest = i % 2 * sizeof value };
         made = make(part->opcode, part->arguments, part->count, part->numbers);
         kv_call_cost(kv, &made, &pending, &cost);
-        ck_assert_msg(cost.told <= part->told_max && cost.moved <= part->moved_max,
-                      "%s tells %" PRIu64 " and moves %" PRIu64, part->what, cost.told, cost.moved);
+        ck_assert_msg(cost.told <= part->told_max && cost.work <= part->work_max,
+                      "%s tells %" PRIu64 " and works %" PRIu64, part->what, cost.told, cost.work);
     }
     kv_free(kv);
 }
@@ -340,7 +340,7 @@ START_TEST(entries_under_way_are_no_work_for_each_reader)
         const struct kv_call made = make(KV_CALL_XREADGROUP, arguments, 4, (int64_t[]){ 1, 0 });
         kv_call_cost(kv, &made, &pending, &cost);
         ck_assert_uint_ge(cost.told, pending.grown);
-        ck_assert_uint_le(cost.moved, 6000);
+        ck_assert_uint_le(cost.work, 6000);
         call(kv, KV_CALL_XADD,
              (struct kv_argument[]){ BYTES("jobs"), BYTES(""), BYTES(""), BYTES("f"), BYTES("v") },
              5, (int64_t[]){ 0, 0 });

@@ -129,8 +129,12 @@ static void check_call(struct run *run, const struct kv_call *call, int step)
     run->opcodes[call->opcode]++;
     kv_call_cost(run->kv, call, NULL, &cost);
     if (kv_call_changes(call)) {
+        const uint64_t apart = kv_work_done(run->kv) - kv_work_done(run->saved);
         kv_call(run->kv, call, &listener);
         apply(run->saved, call);
+        if (kv_work_done(run->kv) - kv_work_done(run->saved) != apart)
+            ck_abort_msg("step %d: opcode %d is other work in another store", step,
+                         (int)call->opcode);
     } else {
         kv_ask(run->kv, call, 0, &listener);
     }

@@ -47,6 +47,8 @@ unit_tests = {
   'kv_clear': [kv_lib],
   'kv_collection': [kv_lib],
   'kv_cost': [kv_lib],
+  'kv_steps': [kv_lib],
+  'kv_work': [kv_lib],
   'kv_databases': [kv_lib],
   'kv_decimal': [kv_lib],
   'kv_draft': [kv_call_text, kv_twin, kv_lib],

@@ -100,7 +100,8 @@ static const char *const errors[] = {
     [KV_NO_KEY] = "ERR no such key",
     [KV_BAD_TIME] = "ERR invalid expire time",
     [KV_OTHER_VERSION] = "VERSION",
-    [KV_TOO_MANY] = "ERR too many keys for one answer: use SCAN",
+    [KV_TOO_MANY] =
+        "ERR the pattern takes too many steps, or a node of the previous release has too many keys",
     [KV_WRONG_TYPE] = "WRONGTYPE Operation against a key holding the wrong kind of value",
     [KV_FIELD_NOT_A_NUMBER] = "ERR hash value is not an integer",
     [KV_FIELD_NOT_A_DECIMAL] = "ERR hash value is not a float",
@@ -117,7 +118,6 @@ static const char *const errors[] = {
     [KV_FEWER_THAN_THERE_ARE] = "ERR The entries_added specified in XSETID is smaller than the "
                                 "target stream length",
     [KV_FULL] = "ERR this key has 4 billion elements, which is the limit",
-    [KV_TOO_MUCH] = "ERR this is too much work for one command: a search looks at up to 48 MiB",
     [KV_NO_GROUP] = "NOGROUP No such key or consumer group",
     [KV_GROUP_EXISTS] = "BUSYGROUP Consumer Group name already exists",
     [KV_IS_CHANGES] =
@@ -127,6 +127,18 @@ static const char *const errors[] = {
         "ERR The XGROUP subcommand requires the key to exist. Note that for CREATE you "
         "may want to use the MKSTREAM option to create an empty stream automatically.",
 };
+
+static const char *bound_of(const struct kv_answer *answer)
+{
+    if (answer->number == KV_BOUND_OLD_SEARCH)
+        return "ERR this is too much work for nodes of the previous release: a search looks at up "
+               "to 48 MiB";
+    if (answer->number == KV_BOUND_ANSWER)
+        return "ERR the answer may be longer than half of ClientMemoryBytes: ask for less at a "
+               "time";
+    return "ERR this is too much work for one command or transaction: the limit is fixed, at about "
+           "17 s or 30 million members";
+}
 
 /* A double has 53 bits. With this many of them after the point, ten times twice the fraction fits 64. */
 #define FRACTION_BITS_MAX 58
@@ -282,7 +294,8 @@ void resp_print(const struct kv_answer *answer, enum resp_version version,
         if (answer->error == KV_OTHER_VERSION)
             put(printed, "-VERSION %" PRId64 " is the key's\r\n", answer->number);
         else
-            resp_print_error(errors[answer->error], printed);
+            resp_print_error(
+                answer->error == KV_TOO_MUCH ? bound_of(answer) : errors[answer->error], printed);
         break;
     }
 }

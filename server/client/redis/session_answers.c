@@ -88,9 +88,10 @@ static void note_limit(const struct client *client, enum kv_error error)
         enum kv_error error;
         const char *command, *why;
     } limits[] = {
-        { KV_TOO_MANY, "a command that lists", "too many keys or elements for one answer" },
+        { KV_TOO_MANY, "a command that lists", "a pattern takes too many steps" },
         { KV_TOO_LONG, "a command on strings", "a value is too long for ValueBytes, or for LCS" },
-        { KV_TOO_MUCH, "a command that searches", "too many elements to look at" },
+        { KV_TOO_MUCH, "a command on much data",
+          "too much work, or an answer beyond half of ClientMemoryBytes" },
     };
 
     for (size_t i = 0; i < sizeof limits / sizeof limits[0]; i++) {

@@ -81,8 +81,8 @@ static bool may_hold(const struct node *node)
 
     bool is_alone = group->other_written_ns == 0 ||
                     group->written_ns - group->other_written_ns > GROUP_COMPANY_NS;
-    bool is_full = waiting->size + waiting->moved > node->config->limits.batch_bytes / 2 ||
-                   waiting->commands >= NODE_ENTRY_COMMANDS_MAX;
+    bool is_full = waiting->size > node->config->limits.batch_bytes / 2 ||
+                   waiting->work > GROUP_GATHER_NS || waiting->commands >= NODE_ENTRY_COMMANDS_MAX;
     if (waiting->commands == 0 || is_alone || is_full || node->phase != NODE_RUNNING ||
         node->scripts.ops.count > 0 || node->large.is_taken)
         return false;

@@ -61,6 +61,7 @@ struct node_lane {
     uint64_t doubted;  /* below it, the leader of a closed stream may have taken them */
     uint64_t missed;   /* below it, a snapshot may have covered their entries */
     struct buffer kept;
+    size_t kept_before;            /* its size before the answer that is being added */
     uint64_t doubted_ns, doubt_ms; /* since when they are doubted, and for how long at most */
     bool is_asked;                 /* the leader was asked for `until` */
     uint64_t until;                /* it takes none of them after this entry; 0: not known */

@@ -10,15 +10,24 @@
 
 /* -- While entries are applied ----------------------------------------------------------------- */
 
+static bool is_too_long(const struct node_lane *lane, size_t before)
+{
+    return lane->kept.size > LANE_KEPT_BYTES_MAX && lane->kept.size - before > LANE_SHORT_BYTES_MAX;
+}
+
+/* An answer that will be dropped is not collected to its end. */
 static void keep_piece(void *context, const struct kv_answer *answer)
 {
-    answer_put(context, answer);
+    struct node_lane *lane = context;
+
+    if (!is_too_long(lane, lane->kept_before))
+        answer_put(&lane->kept, answer);
 }
 
 static size_t begin_answer(struct node_lane *lane, struct kv_listener *listener)
 {
-    *listener = (struct kv_listener){ .tell = keep_piece, .context = &lane->kept };
-    return lane->kept.size;
+    *listener = (struct kv_listener){ .tell = keep_piece, .context = lane };
+    return lane->kept_before = lane->kept.size;
 }
 
 /* `before`: the size of `kept` before the answer to the next request. */
@@ -27,7 +36,7 @@ static void end_answer(struct node_lane *lane, size_t before)
     struct node_forwarded *next = node_lane_at(lane, lane->seen);
 
     next->outcome = FORWARDED_ANSWERED;
-    if (lane->kept.size > LANE_KEPT_BYTES_MAX && lane->kept.size - before > LANE_SHORT_BYTES_MAX) {
+    if (is_too_long(lane, before)) {
         next->outcome = next->is_write ? FORWARDED_MUTE : FORWARDED_REFUSED;
         lane->kept.size = before;
     }

@@ -1,6 +1,7 @@
 /* Requests of clients: answered at once, refused, forwarded, or added to the waiting operations
  * (node/requests/waiting.c). */
 #include <errno.h>
+#include <string.h>
 
 #include "server/client/frozen.h"
 #include "server/client/script_call.h"
@@ -10,8 +11,18 @@
 
 #define SMALL_VALUE_SIZE 256
 #define ANSWER_BYTES_MAX (UINT64_C(2) << 30) /* sizes of answers have 32 bits */
-/* A read that looks at more counts as if it told all that, so that few of them are in one turn. */
+/* A read of more work counts as if it told as many bytes as take that long, so that few of them are in
+ * one turn. */
 #define LONG_READ_WORK (1u << 20)
+#define BYTES_A_WORK 4
+/* The work of the writes that are not applied yet. Other clients wait for those, so further long
+ * ones wait at their connections. */
+#define WORK_AHEAD_MAX (4 * KV_BATCH_WORK)
+/* Nodes below level 5 are silent while they work. For them, the work of one command. */
+#define OLD_WORK_MAX (UINT64_C(1) << 28)
+/* Copies are taken by a bound, which may be far too high, while all writes under way are charged less
+ * than this part of StoreBytes. */
+#define UNSURE_PARTS 16
 #define NEXT_WRITE_NS \
     50000000u /* a held write is offered again sooner, unless its client has gone */
 #define SCRIPT_ANSWER_BYTES 16384 /* expected size; the real one is known when the script has run */
@@ -125,21 +136,30 @@ const char *node_why_no_room(const struct node *node, size_t size)
     return NULL;
 }
 
-/* Whether the store has room for a write, after the `ahead` bytes of commands that have not committed.
- * A full store has a reserve, an eighth of StoreBytes, for writes that serve to make room. */
-static bool fits_store(const struct node *node, uint64_t ahead, const struct kv_cost *cost)
+/* What writes under way may add to the store: in `grown`, and in `pending`. */
+static struct kv_cost cost_ahead(const struct node *node)
 {
     const struct node_waiting *waiting = &node->waiting;
+
+    return (struct kv_cost){
+        .grown = node_bytes_ahead(node) + waiting->grown + waiting->grown_before,
+        .pending = (waiting->given + waiting->given_before) * KV_PENDING_BYTES,
+    };
+}
+
+/* Whether the store has room for a write, after those that are `ahead`. A full store has a reserve, an
+ * eighth of StoreBytes, for writes that serve to make room. */
+static bool fits_store(const struct node *node, struct kv_cost ahead, const struct kv_cost *cost)
+{
     const uint64_t limit = node->config->limits.store_bytes;
     struct kv_stats stats = { 0 };
 
     if (node->kv != NULL)
         kv_stats(node->kv, &stats);
-    uint64_t bytes =
-        stats.store_bytes + ahead + waiting->grown + waiting->grown_before + cost->grown;
+    uint64_t bytes = stats.store_bytes + ahead.grown + cost->grown;
     if (cost->grown > 0 && !cost->uses_reserve && bytes > limit)
         return false;
-    bytes += (waiting->given + waiting->given_before) * KV_PENDING_BYTES + cost->pending;
+    bytes += ahead.pending + cost->pending;
     return cost->grown + cost->pending == 0 || bytes <= limit + limit / 8;
 }
 
@@ -151,7 +171,7 @@ uint64_t node_bytes_ahead(const struct node *node)
 const char *node_why_no_space(const struct node *node, const struct kv_command *command,
                               const struct kv_cost *cost)
 {
-    if (!fits_store(node, node_bytes_ahead(node), cost))
+    if (!fits_store(node, cost_ahead(node), cost))
         return "memory (StoreBytes): delete keys, or raise the limit";
     return node_why_no_room(node, kv_command_size(command));
 }
@@ -191,8 +211,8 @@ static struct kv_cost cost_of(const struct node *node, const struct client *clie
     return cost;
 }
 
-/* The older commands (set, cas, delete) cost only their own bytes. A copy may also be of what others
- * write. */
+/* The older commands (set, cas, delete) cost only their own bytes. A call may also copy, or tell, what
+ * others write. */
 static struct kv_cost cost_of_command(const struct node *node, const struct client *client,
                                       const struct request *request,
                                       const struct kv_command *command)
@@ -204,24 +224,25 @@ static struct kv_cost cost_of_command(const struct node *node, const struct clie
             .grown = command->type == KV_DELETE ? 0 : kv_command_size(command),
             .longest = command->value_size,
         };
-    if (!kv_call_copies(command->call))
+    if (node->waiting.collection == 0 && !kv_call_copies(command->call))
         return cost_of(node, client, request);
     const struct kv_pending pending = node_pending(node);
     kv_call_cost(node->kv, command->call, &pending, &cost);
     return cost;
 }
 
-/* A batch is applied in one turn, so its size is limited: by the number of commands, and by their
- * bytes, including those that calls copy or read. A large command forms its own batch, which is the
- * next one as soon as all of it is copied. */
+/* A batch is applied in one turn, so its size is limited: by the number of commands, by their bytes,
+ * and by their work. A large command forms its own batch, which is the next one as soon as all of it
+ * is copied. */
 static bool fits_batch(const struct node *node, const struct kv_command *command,
                        const struct kv_cost *cost)
 {
     const struct node_waiting *waiting = &node->waiting;
-    uint64_t bytes = waiting->size + waiting->moved + kv_command_size(command) + cost->moved;
 
-    return waiting->commands == 0 || (waiting->commands < NODE_ENTRY_COMMANDS_MAX &&
-                                      bytes <= node->config->limits.batch_bytes);
+    return waiting->commands == 0 ||
+           (waiting->commands < NODE_ENTRY_COMMANDS_MAX &&
+            waiting->size + kv_command_size(command) <= node->config->limits.batch_bytes &&
+            waiting->work + cost->work <= KV_BATCH_WORK);
 }
 
 /* Whether a write waits at a limit that passes as entries commit. Redis's clients do not expect an
@@ -256,11 +277,58 @@ static enum client_verdict hold_at_limit(struct node *node, const struct client 
     return CLIENT_HELD;
 }
 
+const char node_too_much_for_older[] =
+    "ERR this is too much work for nodes of the previous release: upgrade all nodes";
+
+bool node_stalls_older(const struct node *node, uint64_t work)
+{
+    return work > OLD_WORK_MAX && node->identity.feature_level < ENTRY_LEVEL_0_3;
+}
+
+/* Returns why a write of this cost is refused whatever room there is; or NULL. */
+static const char *why_too_much(const struct node *node, const struct kv_cost *cost)
+{
+    if (node_stalls_older(node, cost->work))
+        return node_too_much_for_older + strlen("ERR ");
+    if (cost->told > node_answer_max(node))
+        return "the answer may be longer than half of ClientMemoryBytes: ask for less at a time";
+    return NULL;
+}
+
+/* Whether a write may be taken by its bounds. Nobody knows what the entries of earlier leaders bring
+ * to keys until they are applied. */
+static bool is_within_limits(const struct node *node, const struct kv_cost *cost)
+{
+    const struct kv_cost ahead = cost_ahead(node);
+
+    if (cost->sources > 0 &&
+        (node->applied_index < node->raft.term_start_index ||
+         ahead.grown + cost->grown > node->config->limits.store_bytes / UNSURE_PARTS))
+        return false;
+    return why_too_much(node, cost) == NULL && fits_store(node, ahead, cost);
+}
+
+/* For a write whose bounds are too high. If it would pass in the store as it is, it waits for the
+ * writes under way: it is never refused for what they might do. Without any, `cost` becomes exact. */
+static bool waits_for_others(const struct node *node, const struct kv_command *command,
+                             struct kv_cost *cost)
+{
+    const bool is_alone =
+        node->applied_index == node->raft.last_index && node->waiting.commands == 0;
+    struct kv_cost exact = *cost;
+
+    if (command->type == KV_CALL)
+        kv_call_cost(node->kv, command->call, &(struct kv_pending){ .is_exact = true }, &exact);
+    if (is_alone)
+        *cost = exact;
+    return !is_alone && !node->commits.are_stalled && why_too_much(node, &exact) == NULL &&
+           fits_store(node, (struct kv_cost){ 0 }, &exact);
+}
+
 static enum client_verdict take_command(struct node *node, struct client *client,
                                         const struct request *request,
                                         const struct kv_command *command)
 {
-    const struct node_waiting *waiting = &node->waiting;
     bool is_large = node_is_large(command);
     enum reply_error error;
 
@@ -269,13 +337,19 @@ static enum client_verdict take_command(struct node *node, struct client *client
         return CLIENT_LATER;
     if (node_awaits_room(node))
         return CLIENT_HELD;
-    const struct kv_cost cost = cost_of_command(node, client, request, command);
+    struct kv_cost cost = cost_of_command(node, client, request, command);
     if (!is_large && node_large_is_next(node))
         return node_scripts_hold_batch(node) ? CLIENT_HELD : CLIENT_NEXT_TURN;
     if (!is_large && !fits_batch(node, command, &cost))
         return node_scripts_hold_batch(node) ? CLIENT_HELD : CLIENT_FULL;
-    if (waiting->moved_before > 0 && waiting->moved_before + cost.moved > NODE_MOVED_MAX)
+    if (cost.work > WORK_AHEAD_MAX / NODE_ENTRY_COMMANDS_MAX &&
+        node->waiting.work_before > WORK_AHEAD_MAX)
         return CLIENT_HELD;
+    if (!is_within_limits(node, &cost) && waits_for_others(node, command, &cost))
+        return hold_at_limit(node, client);
+    if (why_too_much(node, &cost) != NULL)
+        return node_refuse(client, request, REPLY_REFUSED, why_too_much(node, &cost),
+                           &node->counters.busy);
     const char *full = node_why_full(node, command, &cost, &error);
     if (full != NULL && error == REPLY_BUSY &&
         waits_at_limit(node, client, request, kv_command_size(command)))
@@ -392,13 +466,13 @@ uint32_t node_value_size(void *context, const struct client *client, struct requ
         return SCRIPT_ANSWER_BYTES;
     request->cost = cost_of(node, client, request);
     uint64_t size = request->cost.told;
-    if (request->cost.moved > LONG_READ_WORK && !kv_call_changes(&request->call)) {
-        const uint64_t work = request->cost.moved < CLIENT_READS_AT_ONCE_BYTES
-                                  ? request->cost.moved
+    if (request->cost.work > LONG_READ_WORK && !kv_call_changes(&request->call)) {
+        const uint64_t work = request->cost.work < CLIENT_READS_AT_ONCE_BYTES / BYTES_A_WORK
+                                  ? request->cost.work * BYTES_A_WORK
                                   : CLIENT_READS_AT_ONCE_BYTES;
         size = work > size ? work : size;
     }
-    return size < UINT32_MAX ? (uint32_t)size : UINT32_MAX;
+    return (uint32_t)(size < node_answer_max(node) ? size : node_answer_max(node));
 }
 
 /* Saves a snapshot of this node's store. Every node has its own, whatever its role. */
@@ -517,21 +591,14 @@ uint64_t node_answer_max(const struct node *node)
     return most > limits->output_bytes ? most : limits->output_bytes;
 }
 
-uint64_t node_work_max(const struct node *node)
+static bool is_too_much(const struct node *node, const struct kv_call *call)
 {
-    return (64u << 20) + 2 * (uint64_t)node->config->limits.value_bytes;
-}
-
-const char node_too_much_work[] =
-    "ERR this is too much work for one command: ask for less at a time";
-
-bool node_is_too_much(const struct node *node, const struct kv_call *call)
-{
-    const struct kv_pending pending = node_pending(node);
+    struct kv_pending pending = node_pending(node);
     struct kv_cost cost;
 
+    pending.collection = 0; /* a wait is served when its key has been written */
     kv_call_cost(node->kv, call, &pending, &cost);
-    return cost.moved > node_work_max(node) || cost.told > node_answer_max(node);
+    return why_too_much(node, &cost) != NULL || cost.work > KV_WORK_MAX / 2;
 }
 
 /* In a client's place, Redis asks for so many entries of a stream. */
@@ -542,33 +609,22 @@ void node_ask_for_less(const struct node *node, struct kv_call *call)
     const bool is_read = call->opcode == KV_CALL_XREAD || call->opcode == KV_CALL_XREADGROUP;
     int64_t *count = &call->numbers[is_read ? 0 : 1];
 
-    while ((*count > 1 || (is_read && *count == 0)) && node_is_too_much(node, call))
+    while ((*count > 1 || (is_read && *count == 0)) && is_too_much(node, call))
         *count = *count == 0 ? ENTRIES_AT_ONCE : *count / 2;
 }
 
-/* Whether the call is about a single whole value, which is allowed at any length. */
-static bool is_about_one(const struct kv_call *call)
+/* The bounds of a transaction may be too high even while nothing is under way, since its calls follow
+ * each other. Then it is run as a program, where each is measured in the state that it finds. */
+static bool needs_draft(const struct node *node, const struct client *client,
+                        const struct request *request)
 {
-    return call->opcode == KV_CALL_GET || call->opcode == KV_CALL_GET_VERSION ||
-           kv_command_type_of(call) != KV_CALL;
-}
-
-/* Returns why a call may be too much work for one turn, or have too long an answer for its client;
- * NULL if neither. */
-static const char *why_too_much(const struct node *node, const struct client *client,
-                                const struct request *request)
-{
-    if (request->type != REQUEST_CALL || node->kv == NULL || is_about_one(&request->call))
-        return NULL;
+    if (request->type != REQUEST_CALL || request->call.opcode != KV_CALL_TOGETHER ||
+        node->kv == NULL)
+        return false;
     const struct kv_cost cost = cost_of(node, client, request);
-    if (cost.moved > node_work_max(node) && request->call.opcode == KV_CALL_XGROUP)
-        return "this is too much work for one command: first remove pending entries with XACK, or "
-               "consumers with XGROUP DELCONSUMER";
-    if (cost.moved > node_work_max(node))
-        return node_too_much_work + 4;
-    if (cost.told > node_answer_max(node))
-        return "the answer may be longer than half of ClientMemoryBytes: ask for less at a time";
-    return NULL;
+    return why_too_much(node, &cost) != NULL ||
+           (cost.collection > 0 && node->raft.role == RAFT_LEADER &&
+            !fits_store(node, (struct kv_cost){ 0 }, &cost));
 }
 
 enum client_verdict node_on_request(void *context, struct client *client,
@@ -594,14 +650,10 @@ enum client_verdict node_on_request(void *context, struct client *client,
             return node_tell_error(client, request, error);
         request = &resolved;
     }
-    const char *too_much = why_too_much(node, client, request);
-    if (too_much != NULL && request->call.opcode == KV_CALL_TOGETHER) {
-        /* Run it as a program, since the bounds may be too high: only its real work counts. */
+    if (needs_draft(node, client, request)) {
         resolved = *request;
         resolved.type = REQUEST_SCRIPT;
         request = &resolved;
-    } else if (too_much != NULL) {
-        return node_refuse(client, request, REPLY_REFUSED, too_much, &node->counters.busy);
     }
     if (requests[request->type].is_leaders) {
         if (!leads)

@@ -54,13 +54,10 @@ bool node_awaits_room(struct node *node);
 void node_retry_held_writes(struct node *node);
 /* The longest answer: half of ClientMemoryBytes, up to 2 GiB; at least OutputBytes. */
 uint64_t node_answer_max(const struct node *node);
-/* How many bytes one request may copy or read: about 10 ms of work, since every node does nothing
- * else meanwhile. One value is always allowed, however long values may be. */
-uint64_t node_work_max(const struct node *node);
-/* Whether the call may be more than that, or have too long an answer. */
-bool node_is_too_much(const struct node *node, const struct kv_call *call);
-/* Lets the call of a client that waits ask for fewer elements, as long as it is. */
+/* Whether the cluster may have nodes that send no signs of life during so much work (kv/work.h). */
+bool node_stalls_older(const struct node *node, uint64_t work);
+extern const char node_too_much_for_older[]; /* the error */
+/* Lets the call of a client that waits ask for fewer elements, as long as it would be refused. */
 void node_ask_for_less(const struct node *node, struct kv_call *call);
-extern const char node_too_much_work[]; /* the error beyond it, with Redis's code */
 /* Sets the cluster's identity, and passes it to the links. */
 void node_set_identity(struct node *node, const struct cluster_identity *identity);

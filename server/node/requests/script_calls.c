@@ -50,9 +50,12 @@ static const char *why_too_much(const struct node *node, size_t size, uint32_t a
 
     if (node->identity.feature_level < ENTRY_LEVEL_0_3 &&
         (program->argument_count + arguments + 1 > KV_CALL_ARGUMENTS_MAX ||
-         all > SCRIPT_SHARED_BYTES_MAX || cost->moved > node_work_max(node)))
+         all > SCRIPT_SHARED_BYTES_MAX))
         return "ERR until all nodes are upgraded, a script writes at most 65536 commands, keys and "
-               "values, and 32 MiB, and copies 64 MiB";
+               "values, and 32 MiB";
+    if (node_stalls_older(node,
+                          kv_draft_work(node->scripts.draft) + cost->work - program->cost.work))
+        return node_too_much_for_older;
     if (all > SCRIPT_SHARED_BYTES_MAX && !node_runs_long_script(node))
         return script_too_slow; /* it needs an entry of its own */
     return all > KV_CALL_SIZE_MAX ? "ERR one script writes at most 256 MiB" : NULL;
@@ -77,7 +80,7 @@ struct kv_cost node_program_cost(const struct node *node)
 }
 
 const char node_script_out_of_room[] =
-    "OOM command not allowed: the store, the log or the disk is full";
+    "OOM command not allowed: the store (StoreBytes), the log or the disk is full";
 
 /* Whether the log, the store or the disk has no room if the program writes a call of `size` more
  * bytes, which may grow the store by `grown`. `sum`: of all its writes. The draft's pages count in the
@@ -90,10 +93,12 @@ static bool is_full_for(const struct node *node, size_t size, uint64_t grown,
         .has_identity = true, /* if it was forwarded */
         .value_size = (uint32_t)(node->scripts.program.calls.size + size + KV_CALL_HEADER_SIZE),
     };
+    const uint64_t overtaken = node_overtaken_bytes(&node->waiting, sum);
 
-    if (node_why_no_space(node, &written, sum) == NULL)
+    if (overtaken == 0 && node_why_no_space(node, &written, sum) == NULL)
         return false;
-    const struct kv_cost cost = lower_growth(node, *sum, grown);
+    struct kv_cost cost = lower_growth(node, *sum, grown);
+    cost.grown += overtaken;
     return node_why_no_space(node, &written, &cost) != NULL;
 }
 

@@ -206,7 +206,7 @@ static uint64_t awaited_batch(const struct node_waiting *waiting, uint64_t numbe
     return number >= waiting->batch_first && number < waiting->batch_last ? number : 0;
 }
 
-void node_count_command(struct node_waiting *waiting, size_t size, const struct kv_cost *cost)
+static void count_command(struct node_waiting *waiting, size_t size, const struct kv_cost *cost)
 {
     if (waiting->batch_first == waiting->batch_last && waiting->commands == 0)
         waiting->value_size_max = waiting->element_size_max = 0, waiting->takes_values = false;
@@ -216,15 +216,29 @@ void node_count_command(struct node_waiting *waiting, size_t size, const struct 
         waiting->element_size_max = cost->element;
     waiting->takes_values |= cost->takes;
     waiting->grown += cost->grown > size ? cost->grown - size : 0;
-    waiting->moved += cost->moved;
+    waiting->work += cost->work;
     waiting->given += cost->given;
     waiting->added += cost->added;
-    if (cost->collection > 0) {
+    waiting->collection += cost->collection;
+    if (cost->collection > 0)
         waiting->collection_batch = waiting->batch_last;
-        if (waiting->collection < cost->collection)
-            waiting->collection = cost->collection;
-    }
     waiting->commands++;
+}
+
+static uint64_t weight_of(const struct kv_cost *cost)
+{
+    return cost->collection + cost->added + cost->longest;
+}
+
+void node_count_command(struct node_waiting *waiting, size_t size, const struct kv_cost *cost)
+{
+    count_command(waiting, size, cost);
+    waiting->overtaking += weight_of(cost);
+}
+
+uint64_t node_overtaken_bytes(const struct node_waiting *waiting, const struct kv_cost *cost)
+{
+    return kv_cost_of_copies(waiting->sources, waiting->overtaking + weight_of(cost));
 }
 
 void node_wait_for_batch(struct node *node, struct client *client, const struct request *request,
@@ -236,7 +250,8 @@ void node_wait_for_batch(struct node *node, struct client *client, const struct 
 
     node_group_add(node, client,
                    client_is_stream(client) || client_mark(client) != waiting->batch_last);
-    node_count_command(waiting, size, cost);
+    count_command(waiting, size, cost);
+    waiting->sources += cost->sources;
     if (node_is_large(command)) {
         waiting->size = node_take_large(node);
     } else {
@@ -255,7 +270,7 @@ void node_add_own(struct node *node, const struct kv_command *command, const str
     size_t size = kv_command_size(command);
 
     node_group_add_taker(node);
-    node_count_command(waiting, size, cost);
+    count_command(waiting, size, cost);
     node_reserve_batch(waiting, size);
     waiting->size += encode_command(command, waiting->bytes + waiting->size, &node->steps);
     op_list_push(&waiting->ops, &op, NULL);
@@ -338,9 +353,11 @@ struct kv_pending node_pending_of(const struct node *node, const struct client *
     const struct node_waiting *waiting = &node->waiting;
     uint64_t last_write = client_mark(client);
 
-    return last_write >= waiting->batch_first && last_write <= waiting->batch_last
-               ? pending(node)
-               : (struct kv_pending){ 0 };
+    if (last_write < waiting->batch_first || last_write > waiting->batch_last)
+        return (struct kv_pending){ 0 };
+    struct kv_pending likely = pending(node);
+    likely.collection = 0;
+    return likely;
 }
 
 struct kv_pending node_pending(const struct node *node)
@@ -363,7 +380,7 @@ void node_wait_for_entry(struct node *node, struct client *client, const struct 
     op.is_write = true;
     op_list_push(&batch->ops, &op, NULL);
     batch->members = (struct group_members){ 0 };
-    batch->grown = batch->moved = batch->given = batch->added = 0;
+    batch->grown = batch->work = batch->given = batch->added = 0;
     batch->index = node->raft.last_index;
     batch->proposed_ns = node->now_ns;
     client_set_mark(client, waiting->batch_last++);
@@ -373,7 +390,8 @@ static void empty_turns_batch(struct node_waiting *waiting)
 {
     waiting->commands = 0;
     waiting->size = 0;
-    waiting->grown = waiting->moved = waiting->given = waiting->added = 0;
+    waiting->grown = waiting->work = waiting->given = waiting->added = 0;
+    waiting->overtaking = waiting->sources = 0;
 }
 
 /* -- The turn's batch and round ---------------------------------------------------------------- */
@@ -402,13 +420,14 @@ void node_propose_batch(struct node *node)
     batch->proposed_ns = node->now_ns;
     batch->ops = waiting->ops;
     waiting->ops = op_spares_take(&waiting->spares);
+    waiting->grown += kv_cost_of_copies(waiting->sources, waiting->overtaking);
     batch->grown = waiting->grown;
-    batch->moved = waiting->moved;
+    batch->work = waiting->work;
     batch->given = waiting->given;
     batch->added = waiting->added;
     batch->members = node->group.members;
     waiting->grown_before += waiting->grown;
-    waiting->moved_before += waiting->moved;
+    waiting->work_before += waiting->work;
     waiting->given_before += waiting->given;
     waiting->added_before += waiting->added;
     waiting->batch_last++;
@@ -588,7 +607,7 @@ void node_fail_waiting(struct node *node, const char *why)
     node_wanted_dropped(node);
     waiting->round_first = waiting->round_last;
     waiting->batch_first = ++waiting->batch_last;
-    waiting->grown_before = waiting->moved_before = waiting->given_before = 0;
+    waiting->grown_before = waiting->work_before = waiting->given_before = 0;
     waiting->added_before = waiting->collection = 0;
     empty_turns_batch(waiting);
     if (node->large.is_taken)
@@ -630,11 +649,12 @@ void node_end_batch(struct node *node)
     assert(waiting->grown_before >= batch->grown);
     op_spares_give(&waiting->spares, &batch->ops);
     waiting->grown_before -= batch->grown;
-    waiting->moved_before -= batch->moved;
+    waiting->work_before -= batch->work;
     waiting->given_before -= batch->given;
     waiting->added_before -= batch->added;
-    if (waiting->collection_batch <= waiting->batch_first)
-        waiting->collection = 0;
+    /* A later batch may bring what this one has added to another key. */
+    waiting->collection =
+        waiting->collection_batch <= waiting->batch_first ? 0 : waiting->collection + batch->added;
     waiting->batch_first++;
     node_group_passed(node, batch->members);
     node_answer_reads(node, &batch->after, &waiting->ended);

@@ -16,10 +16,6 @@ struct node;
 
 /* The maximum number of batches that this leader has proposed and not yet applied. */
 #define NODE_BATCHES_MAX 1024
-/* The maximum number of bytes that the calls in these batches copy or read. A change of a few bytes
- * may cost as much as its value is long, and reads wait for all earlier requests. Further writes
- * wait at their connections. */
-#define NODE_MOVED_MAX (16u << 20)
 /* The maximum number of read rounds that are not yet answered: open in Raft, or waiting for the
  * store to catch up. */
 #define NODE_ROUNDS_MAX 64
@@ -29,9 +25,8 @@ struct node;
 struct node_batch {
     uint64_t index;
     uint64_t proposed_ns;
-    uint64_t grown;        /* bytes that it may add to the store, besides its commands' own */
-    uint64_t moved;        /* bytes that it may copy or read there */
-    uint64_t given, added; /* see struct kv_pending */
+    uint64_t grown;              /* bytes that it may add to the store, besides its commands' own */
+    uint64_t work, given, added; /* see struct kv_cost */
     struct group_members members;
     struct op_list ops, after;
 };
@@ -53,8 +48,10 @@ struct node_waiting {
     struct shared *shared;   /* holds `bytes` */
     struct shared *proposed; /* while a batch is proposed that the log may keep without a copy */
     uint32_t commands;
-    uint64_t grown, moved; /* upper bounds for its calls: added to the store; copied or read */
-    uint64_t given, added; /* see struct kv_pending */
+    uint64_t grown, work, given, added; /* sums for its calls: see struct kv_cost */
+    /* Scripts come first in the entry, so what they bring to keys may be copied by commands that were
+     * taken before: the weight of that, and the `sources` of those commands. */
+    uint64_t overtaking, sources;
     struct op_list ops;
     struct op_spares spares; /* lists of ended batches and rounds, for new ones */
 
@@ -64,7 +61,7 @@ struct node_waiting {
     uint64_t batch_first, batch_last;          /* begin at 1 */
     uint32_t value_size_max, element_size_max; /* the longest since the ring was empty */
     bool takes_values;                         /* since then too: see struct kv_pending */
-    uint64_t grown_before, moved_before, given_before, added_before; /* sums over all of them */
+    uint64_t grown_before, work_before, given_before, added_before; /* sums over all of them */
     /* See struct kv_pending. It holds until the batch of this number has ended. */
     uint64_t collection, collection_batch;
     struct node_round rounds[NODE_ROUNDS_MAX]; /* a ring; the last round still collects reads */
@@ -87,10 +84,13 @@ void node_wait_for_batch(struct node *node, struct client *client, const struct 
 void node_add_own(struct node *node, const struct kv_command *command, const struct kv_cost *cost);
 /* Also used by scripts, which make their own part of the batch. node_make_op() makes a waiting
  * operation. node_reserve_batch() makes room for commands of `size` bytes. node_count_command()
- * counts a command of `size` bytes. node_collecting_round() is the round that collects reads. */
+ * counts a script's command of `size` bytes. node_collecting_round() is the round that collects reads. */
 struct op node_make_op(struct node *node, struct client *client, const struct request *request);
 void node_reserve_batch(struct node_waiting *waiting, size_t size);
 void node_count_command(struct node_waiting *waiting, size_t size, const struct kv_cost *cost);
+/* By how much the batch's other commands may grow the store more, if a script of this cost joins those
+ * that come before them. */
+uint64_t node_overtaken_bytes(const struct node_waiting *waiting, const struct kv_cost *cost);
 struct node_round *node_collecting_round(struct node_waiting *waiting);
 /* Adds a read to a list. */
 void node_push_read(struct node *node, struct op_list *list, struct client *client,
@@ -100,10 +100,10 @@ void node_refuse_read(struct node *node, const struct op *op, const char *why);
 void node_refuse_reads(struct node *node, struct op_list *list, const char *why);
 /* Adds the read to the turn's batch or round, so that it sees earlier writes of its connection. */
 void node_wait_for_round(struct node *node, struct client *client, const struct request *request);
-/* What the writes under way may leave in the store; all zero: the client has no pending write. */
-struct kv_pending node_pending_of(const struct node *node, const struct client *client);
-/* The same for all clients together. */
+/* What the writes under way may leave in the store. */
 struct kv_pending node_pending(const struct node *node);
+/* The same as a guess, without what they bring to other keys; all zero if none is of this client. */
+struct kv_pending node_pending_of(const struct node *node, const struct client *client);
 /* Lets the request wait until the newest entry of the log is applied. */
 void node_wait_for_entry(struct node *node, struct client *client, const struct request *request);
 void node_reply_to_change(struct node *node, const struct op_list *ops, uint64_t index);

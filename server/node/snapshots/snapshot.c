@@ -8,6 +8,7 @@
  * bounded. */
 #include <inttypes.h>
 
+#include "server/node/apply.h"
 #include "server/node/effects.h"
 #include "server/node/state.h"
 
@@ -257,6 +258,7 @@ void node_replace_state(struct node *node, struct kv *kv, const struct node_imag
     node->kv = kv;
     node->applied_index = index;
     node_set_identity(node, &image->identity);
+    node_limit_store(node);
     node_apply_members(node, &image->members, image->members_index);
 }
 

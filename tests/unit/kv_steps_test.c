@@ -1,0 +1,256 @@
+/* No call works for long without a breath (kv_allocator.breathe). Each opcode is carried out on large
+ * data, and the processor's time between two breaths is compared with that of the whole call. This
+ * finds a loop that counts no steps. */
+#include <time.h>
+
+#include "tests/unit/kv_said.h"
+
+#define BREATH_STEPS 64
+#define TRIES 20 /* the machine may disturb one */
+/* A stretch may be this part of its call, or as long as this part of a look at every member of a set. */
+#define PARTS_OF_CALL 3
+#define PARTS_OF_LOOKS 64
+
+static uint64_t breathed_ns, longest_ns;
+
+static uint64_t processor_ns(void)
+{
+    struct timespec now;
+
+    (void)clock_gettime(CLOCK_THREAD_CPUTIME_ID, &now);
+    return (uint64_t)now.tv_sec * 1000000000u + (uint64_t)now.tv_nsec;
+}
+
+static void breathe(void *context)
+{
+    const uint64_t now_ns = processor_ns();
+
+    (void)context;
+    if (breathed_ns != 0 && now_ns - breathed_ns > longest_ns)
+        longest_ns = now_ns - breathed_ns;
+    breathed_ns = breathed_ns != 0 ? now_ns : 0;
+}
+
+/* One allocation is one step, whatever its size: so none may fill or map its memory. */
+static void *allocate(void *context, size_t size)
+{
+    (void)context;
+    return malloc(size);
+}
+
+static void *resize(void *context, void *memory, size_t size, size_t new_size)
+{
+    (void)context, (void)size;
+    return realloc(memory, new_size);
+}
+
+static void release(void *context, void *memory, size_t size)
+{
+    (void)context, (void)size;
+    free(memory);
+}
+
+/* Each has 30,000 elements, and so has the database keys. The group g has given 10,000 entries to two
+ * consumers in turns; the group many has 10,000 consumers. */
+static void open_large(void)
+{
+    char words[64];
+
+    allocator = (struct kv_allocator){ allocate, resize, release, .breathe = breathe,
+                                       .breath_steps = BREATH_STEPS };
+    kv = kv_new(&allocator, hash_key);
+    kv_set_limits(kv, &(struct kv_limits){ true, UINT64_MAX });
+    RUN(SET_MANY, "{30000 k% v");
+    RUN(SET, "b *100000");
+    RUN(LPUSH, "L {15000 m% x");
+    RUN(SADD, "S {30000 m%");
+    RUN(HSET, "H {30000 m% v");
+    RUN(ZADD, "Z {30000 =% m%");
+    RUN(XGROUP, "X g @0", { KV_GROUP_CREATE }, KV_MAKE_STREAM);
+    RUN(XGROUP, "X many @0", { KV_GROUP_CREATE });
+    for (uint32_t i = 1; i <= 30000; i++) {
+        (void)snprintf(words, sizeof words, "X @%u '' f v", i);
+        RUN(XADD, words);
+    }
+    RUN(XREADGROUP, "{5000 X '' g me X '' g you", { 1 });
+    RUN(XREADGROUP, "{10000 X '' many c%", { 1 });
+}
+
+static const struct said rows[] = {
+    ROW(SET_MANY, "{30000 k% w"),
+    ROW(DELETE, "{30000 none%"),
+    ROW(COMBINE_BITS, "d {100 b", { KV_COMBINE_XOR }),
+    ROW(CHANGE_FIELDS, "d2 {10000 ^%", .options = KV_IN_PARTS),
+    ROW(HSET, "h {30000 n% v"),
+    ROW(HDEL, "h {30000 m%"),
+    ROW(SADD, "s {30000 n%"),
+    ROW(SREM, "s {30000 m%"),
+    ROW(SPOP, "s", { 7, 20000 }, KV_TO_GIVEN),
+    ROW(SSTORE, "d s S", { KV_SETS_UNITE }),
+    ROW(SSTORE, "d s S", { KV_SETS_INTERSECT }),
+    ROW(SSTORE, "d {30000 none", { KV_SETS_UNITE }),
+    ROW(LPUSH, "l {30000 n%"),
+    ROW(LPOP, "l", { 0, 30000 }, KV_TO_GIVEN),
+    ROW(LMPOP, "{30000 none"),
+    ROW(LINSERT, "l m0 new"),
+    ROW(LREM, "l x", { 0 }),
+    ROW(LREM, "l x", { 100 }),
+    ROW(LTRIM, "l", { 10, 20 }),
+    ROW(ZADD, "z {30000 =7 m%"),
+    ROW(ZREM, "z {30000 m%"),
+    ROW(ZPOP, "z", { 0, 29900 }, KV_TO_GIVEN),
+    ROW(ZMPOP, "{30000 none"),
+    ROW(ZREMRANGE, "z '' ''", { 10, -500 }),
+    ROW(ZRANGESTORE, "d z '' ''", { 0, -1 }),
+    ROW(ZSTORE, "d '' z =1 s =2", { KV_SETS_UNITE }),
+    ROW(ZSTORE, "d '' s =1", { KV_SETS_UNITE }), /* with equal scores */
+    ROW(XTRIM, "x ''", { 10 }, KV_TO_GIVEN),
+    ROW(XDEL, "x {10000 @%"),
+    ROW(XGROUP, "x g me", { KV_GROUP_DELETE_CONSUMER }),
+    ROW(XGROUP, "x many ''", { KV_GROUP_DESTROY }),
+    ROW(XREADGROUP, "x '' g me", { 10000 }),
+    ROW(XREADGROUP, "x @0 g me"),
+    ROW(XACK, "x g {10000 @%"),
+    ROW(XCLAIM, "x g new !24 {10000 @%"),
+    ROW(XAUTOCLAIM, "x g new @0", { 0, 10000 }),
+    ROW(GET_MANY, "{30000 k%"),
+    ROW(EXISTS, "{30000 k%"),
+    ROW(FIND, "k*7"),
+    ROW(SCAN, "k*7", { 0, 30000 }),
+    ROW(VERSION, "{30000 k%"),
+    ROW(GET_FIELDS, "b {30000 ?%"),
+    ROW(HMGET, "h {30000 m%"),
+    ROW(HGETALL, "h"),
+    ROW(HRANDFIELD, "h", { 7, -30000 }, KV_TO_GIVEN),
+    ROW(HSCAN, "h", { 0, 30000 }),
+    ROW(SMISMEMBER, "s {30000 m%"),
+    ROW(SMEMBERS, "s"),
+    ROW(SRANDMEMBER, "s", { 7, 30000 }, KV_TO_GIVEN),
+    ROW(SSCAN, "s", { 0, 30000 }),
+    ROW(SCOMBINE, "s S", { KV_SETS_SUBTRACT }),
+    ROW(SINTERCARD, "s S"),
+    ROW(LRANGE, "l", { 0, -1 }),
+    ROW(LPOS, "l x", { 1, 0 }, KV_TO_GIVEN),
+    ROW(ZMSCORE, "z {30000 m%"),
+    ROW(ZRANGE, "z '' ''", { 0, -1 }, KV_WITH_VALUES),
+    ROW(ZRANDMEMBER, "z", { 7, 30000 }, KV_TO_GIVEN),
+    ROW(ZSCAN, "z", { 0, 30000 }),
+    ROW(ZCOMBINE, "z =1 s =1", { KV_SETS_INTERSECT }),
+    ROW(ZINTERCARD, "z s"),
+    ROW(XRANGE, "x @0 @99999", { -1 }),
+    ROW(XREAD, "{10000 x @29999"),
+    ROW(XINFO, "x", { KV_INFO_FULL, 0 }),
+    ROW(XINFO, "x many", { KV_INFO_CONSUMERS }),
+    ROW(XPENDING, "x many"),
+    ROW(XPENDING, "x g @0 @99999", { 1, 99999 }),
+};
+
+/* These pass over one value at most, or over a bounded number of elements. */
+static const enum kv_opcode short_ones[] = {
+    KV_CALL_SET,         KV_CALL_APPEND,        KV_CALL_SET_RANGE,    KV_CALL_ADD,
+    KV_CALL_ADD_DECIMAL, KV_CALL_EXPIRE,        KV_CALL_PERSIST,      KV_CALL_GET_EXPIRE,
+    KV_CALL_RENAME,      KV_CALL_COPY,          KV_CALL_SET_BIT,      KV_CALL_CLEAR,
+    KV_CALL_SET_VERSION, KV_CALL_SET_UNIX_TIME, KV_CALL_MOVE,         KV_CALL_SWAP,
+    KV_CALL_PUBLISH,     KV_CALL_HINCRBY,       KV_CALL_HINCRBYFLOAT, KV_CALL_SMOVE,
+    KV_CALL_LMOVE,       KV_CALL_LSET,          KV_CALL_XADD,         KV_CALL_XSETID,
+    KV_CALL_SET_USER,    KV_CALL_DELETE_USERS,  KV_CALL_GET,          KV_CALL_LENGTH,
+    KV_CALL_GET_RANGE,   KV_CALL_EXPIRY,        KV_CALL_TYPE,         KV_CALL_GET_BIT,
+    KV_CALL_COUNT_BITS,  KV_CALL_FIND_BIT,      KV_CALL_KEYS,         KV_CALL_RANDOM,
+    KV_CALL_GET_VERSION, KV_CALL_MEMORY,        KV_CALL_SAY,          KV_CALL_ENCODING,
+    KV_CALL_COMMON,      KV_CALL_HGET,          KV_CALL_HLEN,         KV_CALL_HSTRLEN,
+    KV_CALL_HEXISTS,     KV_CALL_SISMEMBER,     KV_CALL_SCARD,        KV_CALL_LLEN,
+    KV_CALL_LINDEX,      KV_CALL_ZCARD,         KV_CALL_ZSCORE,       KV_CALL_ZRANK,
+    KV_CALL_ZCOUNT,      KV_CALL_XLEN,
+};
+
+START_TEST(no_opcode_is_forgotten)
+{
+    bool is_named[KV_OPCODE_PLACES] = { true };
+
+    is_named[kv_opcode_place(KV_CALL_TOGETHER)] = true; /* see below */
+    for (int i = 0; i < LENGTH_OF(rows); i++)
+        is_named[kv_opcode_place(rows[i].opcode)] = true;
+    for (int i = 0; i < LENGTH_OF(short_ones); i++)
+        is_named[kv_opcode_place(short_ones[i])] = true;
+    for (uint32_t opcode = 0; opcode < 2 * KV_CALL_GET; opcode++)
+        ck_assert_msg(is_named[kv_opcode_place(opcode)], "opcode %u has no row", opcode);
+}
+END_TEST
+
+static void copy_collections(void)
+{
+    static const char *const copies[] = { "L l", "S s", "H h", "Z z", "X x" };
+
+    kv_begin(kv, 0);
+    for (int i = 0; i < LENGTH_OF(copies); i++)
+        RUN(COPY, copies[i]);
+    while (kv_has_cleared(kv))
+        kv_free_cleared(kv, 1024);
+}
+
+/* Returns the time of the call and its cost, and leaves the longest stretch in `longest_ns`. */
+static uint64_t measure(const struct kv_call *call)
+{
+    struct heard heard = { 0 };
+    struct kv_cost cost;
+    const uint64_t began_ns = breathed_ns = processor_ns();
+
+    longest_ns = 0;
+    kv_call_cost(kv, call, NULL, &cost);
+    kv_call(kv, call, &(struct kv_listener){ hear, &heard });
+    breathe(NULL);
+    breathed_ns = 0;
+    ck_assert_msg(heard.first.type != KV_ANSWER_ERROR, "opcode %d fails", call->opcode);
+    return processor_ns() - began_ns;
+}
+
+/* A transaction of calls that look at no key. */
+static struct kv_call make_transaction(void)
+{
+    enum { CALLS = 100000, SIZE = 4 + KV_CALL_HEADER_SIZE };
+    static uint8_t bytes[CALLS * SIZE];
+
+    for (size_t i = 0; i < CALLS; i++)
+        kv_call_encode_argument(&(struct kv_call){ .opcode = KV_CALL_SET_UNIX_TIME },
+                                bytes + i * SIZE);
+    return (struct kv_call){ KV_CALL_TOGETHER, .count = CALLS, .arguments = bytes,
+                             .arguments_size = sizeof bytes };
+}
+
+START_TEST(each_long_call_breathes)
+{
+    open_large();
+    struct kv_call call = make(SAID(SMISMEMBER, "S {30000 m%"));
+    const uint64_t short_ns = measure(&call) / PARTS_OF_LOOKS;
+
+    for (int i = 0; i <= LENGTH_OF(rows); i++) {
+        uint64_t all_ns = 0;
+        bool breathes = false;
+        for (int tries = 0; tries < TRIES && !breathes; tries++) {
+            copy_collections();
+            call = i < LENGTH_OF(rows) ? make(&rows[i]) : make_transaction();
+            all_ns = measure(&call);
+            breathes = longest_ns <= all_ns / PARTS_OF_CALL || longest_ns <= short_ns;
+        }
+        ck_assert_msg(breathes, "row %d, opcode %d: no breath for %" PRIu64 " of %" PRIu64 " ns", i,
+                      call.opcode, longest_ns, all_ns);
+    }
+    kv_free(kv);
+}
+END_TEST
+
+int main(void)
+{
+    TCase *tc = tcase_create("steps");
+    tcase_set_timeout(tc, 120);
+    tcase_add_test(tc, no_opcode_is_forgotten);
+    tcase_add_test(tc, each_long_call_breathes);
+
+    Suite *suite = suite_create("kv_steps");
+    suite_add_tcase(suite, tc);
+    SRunner *runner = srunner_create(suite);
+    srunner_run_all(runner, CK_ENV);
+    int failed = srunner_ntests_failed(runner);
+    srunner_free(runner);
+    return failed == 0 ? EXIT_SUCCESS : EXIT_FAILURE;
+}

@@ -1,0 +1,357 @@
+/* Work and answers are bounded by the store in which a call is carried out (kv/work.h). That the work
+ * does not depend on the past of a store is in kv_twin_call_test.c. */
+#include "kv/draft.h"
+#include "kv/work.h"
+#include "tests/unit/kv_said.h"
+
+static void set_limits(bool is_level_5, uint64_t answer_max)
+{
+    kv_set_limits(kv, &(struct kv_limits){ is_level_5, answer_max });
+}
+
+static bool is_refusal(const struct kv_answer *answer, enum kv_bound bound)
+{
+    return answer->type == KV_ANSWER_ERROR && answer->error == KV_TOO_MUCH &&
+           answer->number == bound;
+}
+
+static void check_refused(const struct said *said, enum kv_bound bound)
+{
+    const uint64_t digest = kv_digest(kv);
+    const struct heard heard = run(said);
+
+    ck_assert_msg(is_refusal(&heard.first, bound), "opcode %d, %s is not refused", said->opcode,
+                  said->words);
+    ck_assert_uint_eq(heard.size, JOB_ANSWER_BYTES);
+    ck_assert_uint_eq(kv_digest(kv), digest);
+}
+
+static void check_done(const struct said *said)
+{
+    ck_assert_msg(run(said).first.type != KV_ANSWER_ERROR, "opcode %d, %s fails", said->opcode,
+                  said->words);
+}
+
+/* A transaction of `times` times the same call. Valid until the next one is made. */
+static struct kv_call repeat(const struct said *said, uint32_t times)
+{
+    static uint8_t bytes[4 * LONG_SIZE];
+    const struct kv_call inner = make(said);
+    struct kv_call call = { .opcode = KV_CALL_TOGETHER, .count = times, .arguments = bytes };
+
+    for (uint32_t i = 0; i < times; i++) {
+        kv_call_encode_argument(&inner, bytes + call.arguments_size);
+        call.arguments_size += kv_argument_size(kv_call_size(&inner));
+    }
+    return call;
+}
+
+/* Besides fill(): a long string b, a list e with a long element, and the stream x, of which the group g
+ * has read half. */
+static void fill_all(void)
+{
+    fill();
+    RUN(SET, "b *1000000");
+    RUN(LPUSH, "e *1000000");
+    RUN(XGROUP, "x g @0", { KV_GROUP_CREATE }, KV_MAKE_STREAM);
+    for (uint32_t i = 0; i < 2000; i++)
+        RUN(XADD, "x '' '' f *100");
+    RUN(XREADGROUP, "x '' g me", { 1000 });
+}
+
+/* -- Changes ----------------------------------------------------------------------------------- */
+
+static const struct said beyond_an_entry[] = {
+    ROW(SSTORE, "d {2000 s", { KV_SETS_UNITE }),
+    ROW(SSTORE, "d {4000 s", { KV_SETS_INTERSECT }),
+    ROW(SSTORE, "d s {4000 none", { KV_SETS_SUBTRACT }),
+    ROW(ZSTORE, "d '' {2000 z =1", { KV_SETS_UNITE }),
+    ROW(COMBINE_BITS, "d {20000 b", { KV_COMBINE_OR }),
+    ROW(XREADGROUP, "{10000 x @0 g me"),
+    ROW(SCOMBINE, "{2000 s", { KV_SETS_UNITE }),
+    ROW(ZCOMBINE, "{4000 z =1", { KV_SETS_INTERSECT }),
+    ROW(SINTERCARD, "{4000 s"),
+    ROW(ZINTERCARD, "{4000 z", { MEMBERS }),
+};
+
+START_TEST(too_much_work_is_refused_before_it_begins)
+{
+    fill_all();
+    const uint64_t bytes = counting.bytes_max = counting.bytes;
+    for (int i = 0; i < LENGTH_OF(beyond_an_entry); i++)
+        check_refused(&beyond_an_entry[i], KV_BOUND_WORK);
+    ck_assert_uint_lt(counting.bytes_max - bytes, LONG_SIZE);
+    ck_assert_int_eq(RUN(SINTERCARD, "{4000 s", { 3 }).first.number, 3);
+}
+END_TEST
+
+static const struct said priced[] = {
+    ROW(SET_RANGE, "new x", { 100000 }, KV_IN_PARTS),
+    ROW(SET_BIT, "new2", { 800000, 1 }, KV_IN_PARTS),
+    ROW(CHANGE_FIELDS, "new3 ^100000", .options = KV_IN_PARTS),
+    ROW(COPY, "b d"),
+    ROW(COPY, "l d"),
+    ROW(COMBINE_BITS, "d b", { KV_COMBINE_NOT }),
+    ROW(LMOVE, "e e"),
+    ROW(LINSERT, "l m19999 new"),
+    ROW(LREM, "l m19999", { 1 }),
+    ROW(SPOP, "s", { 7, 100 }, KV_TO_GIVEN),
+    ROW(SSTORE, "d s", { KV_SETS_UNITE }),
+    ROW(ZSTORE, "d '' z =1", { KV_SETS_UNITE }),
+    ROW(ZRANGESTORE, "d z '' ''", { 0, -1 }),
+    ROW(XREADGROUP, "x '' g me"),
+    ROW(XREADGROUP, "x @0 g me"),
+    ROW(XAUTOCLAIM, "x g you @0", { 0, 100 }),
+    ROW(RENAME, "b b2"),
+    ROW(MOVE, "new new", { 1 }),
+};
+
+static const struct said short_ones[] = {
+    ROW(SET, "k v"),
+    ROW(APPEND, "b more", .options = KV_IN_PARTS),
+    ROW(LPUSH, "l first"),
+    ROW(LMOVE, "l l", .options = KV_AT_RIGHT | KV_TO_RIGHT),
+    ROW(LPOP, "l"),
+    ROW(SPOP, "s"),
+    ROW(RENAME, "h h2"),
+    ROW(XREADGROUP, "x '' g me", { 1 }),
+    ROW(XGROUP, "x g me", { KV_GROUP_DELETE_CONSUMER }),
+    ROW(LPOS, "l m19999", { 1 }),
+    ROW(DELETE, "z"),
+};
+
+/* A batch that is filled by the guesses stays within the bound. */
+START_TEST(the_changes_of_an_entry_share_their_bound)
+{
+    struct kv_cost cost;
+
+    fill_all();
+    for (int i = 0; i < LENGTH_OF(priced); i++) {
+        const struct kv_call call = make(&priced[i]);
+        kv_call_cost(kv, &call, NULL, &cost);
+        kv->store->work += KV_WORK_MAX;
+        check_refused(&priced[i], KV_BOUND_WORK);
+        kv_begin(kv, 0);
+        const uint64_t before = kv_work_done(kv);
+        check_done(&priced[i]);
+        const bool searches = call.opcode == KV_CALL_LINSERT || call.opcode == KV_CALL_LREM;
+        const uint64_t most = cost.work * (searches ? KV_WORK_MAX / 2 / KV_BATCH_WORK : 1);
+        ck_assert_msg(kv_work_done(kv) - before <= most + WORK_SHORT, "%s is more work",
+                      priced[i].words);
+    }
+}
+END_TEST
+
+START_TEST(short_calls_are_never_refused)
+{
+    fill_all();
+    kv->store->work += KV_WORK_MAX;
+    for (int i = 0; i < LENGTH_OF(short_ones); i++)
+        check_done(&short_ones[i]);
+}
+END_TEST
+
+/* COPY takes no time for its work. So a list of 70 MB is copied a thousand times. */
+static void fill_long_list(void)
+{
+    RUN(LPUSH, "l last");
+    for (uint32_t i = 0; i < 70; i++)
+        RUN(LPUSH, "l *1000000");
+    RUN(LPUSH, "l first");
+}
+
+START_TEST(a_draft_refuses_what_its_entry_will)
+{
+    struct kv_draft *draft = kv_draft_new(&allocator, hash_key);
+    struct heard tried = { 0 }, done = { 0 };
+
+    fill_long_list();
+    for (int round = 0; round < 2; round++) {
+        const struct kv_call copy = make(SAID(COPY, "l d"));
+        uint32_t count = 0;
+        kv_draft_begin(draft, kv, 1);
+        for (tried.last.type = KV_ANSWER_OK; tried.last.type != KV_ANSWER_ERROR; count++)
+            kv_draft_call(draft, &copy, &(struct kv_listener){ hear, &tried });
+        const uint64_t work = kv_draft_work(draft), before = kv_work_done(kv);
+        kv_draft_end(draft);
+        ck_assert_uint_eq(count, 982); /* part of what a log means */
+        const struct kv_call all = repeat(SAID(COPY, "l d"), count);
+        kv_begin(kv, 1);
+        kv_call(kv, &all, &(struct kv_listener){ hear, &done });
+        ck_assert(is_refusal(&done.last, KV_BOUND_WORK));
+        ck_assert_uint_eq(kv_work_done(kv) - before, work);
+    }
+    kv_draft_free(draft);
+}
+END_TEST
+
+/* -- Below level 5 ----------------------------------------------------------------------------- */
+
+static const struct said too_far[] = {
+    ROW(LREM, "l first", { -1 }),
+    ROW(LINSERT, "l last new"),
+    ROW(LREM, "l new", { 0 }),
+};
+
+START_TEST(an_old_search_fails_as_it_did)
+{
+    fill_long_list();
+    for (int i = 0; i < LENGTH_OF(too_far); i++) {
+        set_limits(false, UINT64_MAX);
+        check_refused(&too_far[i], KV_BOUND_OLD_SEARCH);
+        set_limits(true, UINT64_MAX);
+        ck_assert_int_gt(run(&too_far[i]).first.number, 0);
+    }
+    set_limits(false, UINT64_MAX);
+    ck_assert_int_eq(RUN(LPOS, "l last", { 1 }).first.number, 70); /* a read is in no log */
+    ck_assert_int_eq(RUN(LREM, "l last", { -1 }).first.number, 1);
+    RUN(LPUSH, "l {10000 x y");
+    check_refused(SAID(LREM, "l x", { 10000 }), KV_BOUND_OLD_SEARCH); /* by its cuts */
+    ck_assert_int_eq(RUN(LREM, "l x", { 1000 }).first.number, 1000);
+}
+END_TEST
+
+/* Release 0.2.0 aborts at 2^32 - 1 members. */
+START_TEST(an_old_change_fails_only_where_it_cannot_be_counted)
+{
+    RUN(SADD, "s {65535 m%");
+    set_limits(false, UINT64_MAX);
+    kv->store->work += KV_WORK_MAX;
+    check_refused(SAID(SSTORE, "d {65537 s", { KV_SETS_UNITE }), KV_BOUND_WORK);
+    check_refused(SAID(ZSTORE, "d '' {65537 s =1", { KV_SETS_UNITE }), KV_BOUND_WORK);
+    ck_assert_int_eq(RUN(SSTORE, "d {65536 s", { KV_SETS_UNITE }).first.number, 65535);
+}
+END_TEST
+
+/* -- Reads ------------------------------------------------------------------------------------- */
+
+#define ANSWER_MAX 100000u
+
+static const struct said long_answers[] = {
+    ROW(GET_MANY, "b"),
+    ROW(HMGET, "h {10000 m1"),
+    ROW(HGETALL, "h"),
+    ROW(HRANDFIELD, "h", { 7, -10000 }, KV_TO_GIVEN),
+    ROW(SMEMBERS, "s"),
+    ROW(SRANDMEMBER, "s", { 7, 10000 }, KV_TO_GIVEN),
+    ROW(SCOMBINE, "s", { KV_SETS_UNITE }),
+    ROW(LRANGE, "l", { 0, -1 }),
+    ROW(LRANGE, "e", { 0, 0 }),
+    ROW(LPOS, "same x", { 1, 0 }, KV_TO_GIVEN),
+    ROW(ZRANGE, "z '' ''", { 0, -1 }),
+    ROW(ZRANDMEMBER, "z", { 7, -10000 }, KV_TO_GIVEN),
+    ROW(ZCOMBINE, "z =1", { KV_SETS_UNITE }),
+    ROW(XRANGE, "x @0 @99999", { -1 }),
+    ROW(XREAD, "x @0"),
+    ROW(XINFO, "x", { KV_INFO_FULL, 0 }),
+    ROW(XPENDING, "x g @0 @99999", { 1000 }),
+};
+
+START_TEST(a_long_answer_is_refused_as_a_whole)
+{
+    fill_all();
+    RUN(LPUSH, "same {10000 x");
+    for (int i = 0; i < LENGTH_OF(long_answers); i++) {
+        set_limits(true, ANSWER_MAX);
+        check_refused(&long_answers[i], KV_BOUND_ANSWER);
+        set_limits(true, 50 * ANSWER_MAX);
+        check_done(&long_answers[i]);
+    }
+    check_refused(SAID(SRANDMEMBER, "s", { 7, -INT64_MAX }, KV_TO_GIVEN), KV_BOUND_ANSWER);
+    set_limits(true, ANSWER_MAX);
+    check_done(SAID(LRANGE, "l", { 0, 99 }));
+    check_done(SAID(LPOS, "l m7", { 1, 0 }, KV_TO_GIVEN));
+    check_done(SAID(GET, "b")); /* one value has any length */
+}
+END_TEST
+
+/* As a read, and in an entry. */
+START_TEST(the_reads_of_a_transaction_share_one_answer)
+{
+    const struct said *reads[] = { SAID(GET, "v"), SAID(LRANGE, "l", { 0, 99 }) };
+
+    RUN(SET, "v *1000");
+    RUN(LPUSH, "l {100 m%");
+    set_limits(true, ANSWER_MAX);
+    for (int i = 0; i < 4; i++) {
+        const struct kv_call all = repeat(reads[i % 2], 1000);
+        struct heard heard = { 0 };
+        if (i < 2)
+            kv_ask(kv, &all, 0, &(struct kv_listener){ hear, &heard });
+        else
+            kv_call(kv, &all, &(struct kv_listener){ hear, &heard });
+        ck_assert(is_refusal(&heard.last, KV_BOUND_ANSWER));
+        ck_assert(heard.size > ANSWER_MAX && heard.size < 3 * ANSWER_MAX);
+        check_done(reads[i % 2]);
+    }
+}
+END_TEST
+
+static const struct said long_reads[] = {
+    ROW(COUNT_BITS, "b", { 0, -1 }),
+    ROW(FIND_BIT, "b !1", { 0, -1 }),
+    ROW(LPOS, "l none", { 1 }),
+    ROW(SINTERCARD, "s"),
+    ROW(SCOMBINE, "s s", { KV_SETS_SUBTRACT }),
+    ROW(SSCAN, "s none", { 0, 1000 }),
+    ROW(SCAN, "none", { 0, 1000 }),
+    ROW(FIND, "none"),
+    ROW(RANDOM, ""),
+    ROW(COMMON, "v v"),
+    ROW(XPENDING, "x g @0 @99999", { 1, 99999 }),
+    ROW(XPENDING, "x g"),
+};
+
+START_TEST(the_reads_of_an_entry_share_their_bound)
+{
+    fill_all();
+    RUN(SET, "v *500");
+    for (int i = 0; i < LENGTH_OF(long_reads); i++) {
+        const struct kv_call all = repeat(&long_reads[i], 2);
+        struct heard heard = { 0 };
+        kv->store->read_work = KV_WORK_MAX - 1;
+        kv_ask(kv, &all, 0, &(struct kv_listener){ hear, &heard });
+        ck_assert_int_ne(heard.last.type, KV_ANSWER_ERROR);
+        kv_call(kv, &all, &(struct kv_listener){ hear, &heard });
+        ck_assert_msg(is_refusal(&heard.last, KV_BOUND_WORK), "opcode %d", long_reads[i].opcode);
+    }
+}
+END_TEST
+
+/* Nodes differ in their limits, and in whether they tell an answer at all. */
+START_TEST(a_change_has_its_effect_whatever_its_answer_is)
+{
+    RUN(XADD, "x @1 '' f *1000000");
+    RUN(XGROUP, "x g @0", { KV_GROUP_CREATE });
+    set_limits(true, ANSWER_MAX);
+    const struct heard heard = RUN(XCLAIM, "x g me !24 {1000 @1", .options = KV_FORCE);
+    ck_assert(heard.first.number == 1000 && is_refusal(&heard.last, KV_BOUND_ANSWER));
+    ck_assert_uint_lt(heard.size, 2 * LONG_SIZE);
+    ck_assert_int_eq(RUN(XPENDING, "x g @0 @9", { 1 }).last.number, 1001); /* times delivered */
+}
+END_TEST
+
+int main(void)
+{
+    TCase *tc = tcase_create("work");
+    tcase_set_timeout(tc, 60);
+    tcase_add_checked_fixture(tc, open_kv, close_kv);
+    tcase_add_test(tc, too_much_work_is_refused_before_it_begins);
+    tcase_add_test(tc, the_changes_of_an_entry_share_their_bound);
+    tcase_add_test(tc, short_calls_are_never_refused);
+    tcase_add_test(tc, a_draft_refuses_what_its_entry_will);
+    tcase_add_test(tc, an_old_search_fails_as_it_did);
+    tcase_add_test(tc, an_old_change_fails_only_where_it_cannot_be_counted);
+    tcase_add_test(tc, a_long_answer_is_refused_as_a_whole);
+    tcase_add_test(tc, the_reads_of_a_transaction_share_one_answer);
+    tcase_add_test(tc, the_reads_of_an_entry_share_their_bound);
+    tcase_add_test(tc, a_change_has_its_effect_whatever_its_answer_is);
+
+    Suite *suite = suite_create("kv_work");
+    suite_add_tcase(suite, tc);
+    SRunner *runner = srunner_create(suite);
+    srunner_run_all(runner, CK_ENV);
+    int failed = srunner_ntests_failed(runner);
+    srunner_free(runner);
+    return failed == 0 ? EXIT_SUCCESS : EXIT_FAILURE;
+}
