@@ -1,0 +1,69 @@
+#!/usr/bin/env python3
+"""Commands on much data are slow, and disturb nobody."""
+
+from cluster import check, run
+from long_work import SECONDS, at_scale
+from resp import encode
+
+AT_ONCE = 5000  # elements in one command that fills a key
+
+
+def fill(site, command, count, words):
+    """words(i): those of element i."""
+    for first in range(0, count, 100 * AT_ONCE):
+        parts = (range(i, min(i + AT_ONCE, count)) for i in range(first, min(first + 100 * AT_ONCE, count), AT_ONCE))
+        answers = site.exchange(b"".join(encode([*command, *(word for i in part for word in words(i))]) for part in parts))
+        check(b"-" not in answers, f"the data is taken: {answers[-200:]!r}")
+
+
+def measure(site, *command):
+    with site.measured():
+        return site.exchange(encode(command))
+
+
+def bulks(words):
+    return b"*%d\r\n" % len(words) + b"".join(b"$%d\r\n%s\r\n" % (len(word), word) for word in words)
+
+
+def keys_are_found_among_any_number(build):
+    def work(site, count):
+        fill(site, ["MSET"], count, lambda i: (b"key:%d" % i, b""))
+        check(measure(site, "KEYS", "books::*") == b"*0\r\n", "none matches")
+        found = measure(site, "KEYS", "key:*").split(b"\r\n")
+        check(found[0] == b"*%d" % count and set(found[2::2]) == {b"key:%d" % i for i in range(count)}, "all match")
+
+    at_scale(build, work, full=5_000_000, short=70_000)
+
+
+def a_long_list_is_searched_and_read(build):
+    def work(site, count):
+        padding = b"x" * (400 if count < 200_000 else 0)  # even a short one is beyond what older nodes search
+        jobs = [b"job:%d%s" % (i, padding) for i in range(count)]
+        fill(site, ["RPUSH", "q"], count, lambda i: [jobs[i]])
+        check(measure(site, "LPOS", "q", jobs[-1]) == b":%d\r\n" % (count - 1), "the last job is found")
+        check(measure(site, "LREM", "q", 1, jobs.pop()) == b":1\r\n", "and removed")
+        check(measure(site, "LREM", "q", 0, jobs.pop(0)) == b":1\r\n", "so is the first, wherever else it may be")
+        check(measure(site, "LRANGE", "q", 0, -1) == bulks(jobs), "all others are there")
+
+        before = int(site.leader.status(60)["flushes"])
+        answers = site.exchange(b"".join(encode(["LREM", "q", 1, job]) for job in jobs[:200]))
+        flushes = int(site.leader.status(60)["flushes"]) - before
+        check(answers == b":1\r\n" * 200 and flushes < 50, f"a pipeline of 200 LREMs shares entries: {flushes} flushes")
+
+    at_scale(build, work, full=2_000_000, short=120_000)
+
+
+def large_sets_are_read_and_united(build):
+    def work(site, count):
+        fill(site, ["SADD", "s"], count, lambda i: [b"member:%d" % i])
+        fill(site, ["ZADD", "z"], count, lambda i: (i, b"member:%d" % i))
+        members = measure(site, "SMEMBERS", "s").split(b"\r\n")
+        check(members[0] == b"*%d" % count and set(members[2::2]) == {b"member:%d" % i for i in range(count)}, "all come")
+        times = 1 if count >= 200_000 else 5  # even short ones are beyond what older nodes unite
+        check(measure(site, "ZUNIONSTORE", "u", 2 * times, *["z", "s"] * times) == b":%d\r\n" % count, "they are united")
+        check(site.client.value("ZSCORE", "u", "member:7") == b"%d" % (8 * times), "with the sums of their scores")
+
+    at_scale(build, work, full=2_000_000, short=60_000)
+
+
+run(keys_are_found_among_any_number, a_long_list_is_searched_and_read, large_sets_are_read_and_united, seconds=SECONDS)
