@@ -1,7 +1,7 @@
 # Real processes on a real kernel. Most of them wait most of the time, and run side by side: before the other
 # tests, which leave no processor idle. Those that measure times run alone and last; but with a sanitizer,
 # whose deadlines are long.
-system_tests = ['admin', 'admin_access', 'backup', 'bounds', 'certificates', 'churn', 'client_tls', 'clients', 'config', 'databases', 'directory', 'durability',
+system_tests = ['admin', 'admin_access', 'backup', 'bounds', 'breath', 'certificates', 'churn', 'client_tls', 'clients', 'config', 'databases', 'directory', 'durability',
   'expiry', 'failover', 'full_disk', 'full_store', 'hostile', 'identity', 'idle', 'jobs', 'keys', 'large', 'leaderless', 'lease', 'limits', 'load', 'long_commands', 'long_scripts', 'manual',
   'members', 'messages', 'moved', 'names', 'network', 'operator', 'outcome', 'password', 'pipeline', 'process',
   'recover', 'redirect', 'redis', 'redis_clients', 'refused', 'released', 'repair', 'restored', 'scripts',
