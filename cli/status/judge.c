@@ -86,20 +86,28 @@ static bool is_warning(const char *name)
     return false;
 }
 
+/* Problems stand before warnings, whichever is found first. */
+static struct finding *make_room(struct judge_verdict *verdict, const char *name)
+{
+    struct finding *warnings = &verdict->findings[verdict->count];
+
+    if (is_warning(name))
+        return &warnings[verdict->warning_count++];
+    memmove(warnings + 1, warnings, (size_t)verdict->warning_count * sizeof *warnings);
+    verdict->count++;
+    return warnings;
+}
+
 static void keep(const struct trouble *trouble, const struct subject *subject,
                  struct judge_verdict *verdict)
 {
-    struct finding *finding = &verdict->findings[verdict->count + verdict->warning_count];
+    struct finding *finding = make_room(verdict, trouble->name);
     const char *command = trouble->command != NULL ? trouble->command : "";
     bool is_there = command[0] == '@';
 
     *finding = (struct finding){ .name = trouble->name,
                                  .is_warning = is_warning(trouble->name),
                                  .node = subject->node };
-    if (finding->is_warning)
-        verdict->warning_count++;
-    else
-        verdict->count++;
     if (strcmp(trouble->name, "no-majority") == 0)
         verdict->state = JUDGE_NO_MAJORITY;
     else if (verdict->state == JUDGE_HEALTHY && !finding->is_warning)
