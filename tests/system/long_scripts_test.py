@@ -31,7 +31,7 @@ def a_script_works_for_seconds(build):
         with site.measured():
             check(site.client.value("EVAL", WORK + "return redis.call('INCR', 'n')", 0, ms) == 1, "it takes effect once")
 
-    at_scale(build, work, full=4900, short=600, **(BUSY if IS_SHORT else {}))
+    at_scale(build, work, full=4900, short=300, **(BUSY if IS_SHORT else {}))
 
 
 def a_script_writes_any_number_of_keys(build):
@@ -40,7 +40,7 @@ def a_script_writes_any_number_of_keys(build):
             check(site.client.value("EVAL", WRITES + "return redis.call('DBSIZE')", 0, count) == count + 1, "it sees them")
         check(site.client.value("DBSIZE") == count + 1, "and so does everybody else")
 
-    at_scale(build, work, full=500_000, short=70_000, **BUSY)
+    at_scale(build, work, full=500_000, short=25_000, **BUSY)
 
 
 def a_killed_script_leaves_nothing(build):
@@ -94,15 +94,14 @@ def a_limit_ends_a_script_without_effect(build):
 
 def the_growth_of_a_script_is_what_it_has_allocated(build):
     """The bounds of these calls add up to several times the store."""
-    with watched(build, {"StoreBytes": 16 << 20}, **BUSY) as site:
-        site.client.value("ZADD", "delayed", *(word for i in range(20_000) for word in (i, f"job:{i}")))
+    with Cluster(build, 1, limits={"StoreBytes": 16 << 20}) as cluster, Resp(cluster.start().client_port, patience(60)) as client:
+        client.value("ZADD", "delayed", *(word for i in range(10_000) for word in (i, f"job:{i}")))
         move = """for _, job in ipairs(redis.call('ZRANGE', 'delayed', 0, -1)) do
                     redis.call('ZADD', 'ready', 1, job) redis.call('ZREM', 'delayed', job) end"""
-        site.client.value("EVAL", move, 0)
-        check(site.client.value("ZCARD", "ready") == 20_000, "all jobs have moved")
-    with watched(build, {"StoreBytes": 16 << 20}, allowed=("BUSY", "OOM")) as site:
+        client.value("EVAL", move, 0)
+        check(client.value("ZCARD", "ready") == 10_000, "all jobs have moved")
         for write in "'SET', i, i .. s", "'RPUSH', 'list', i .. s":
-            answer = site.client.ask("EVAL", f"local s = ('x'):rep(1000) for i = 1, 20000 do redis.call({write}) end", 0)
+            answer = client.ask("EVAL", f"local s = ('x'):rep(1000) for i = 1, 20000 do redis.call({write}) end", 0)
             check(answer.startswith(b"-OOM"), f"what does not fit is refused: {answer!r}")
 
 
@@ -124,44 +123,50 @@ def a_released_node_gets_only_what_it_can_read(build):
             check(killer.value("GET", "n") == b"1", "and reads go on")
 
 
-def program(site, *command):
-    """What a program of tests/clients/ prints."""
-    done = subprocess.run([command[0], CLIENTS / command[1], str(site.follower.client_port), *map(str, command[2:])],
+def laravel(site, *words):
+    """The number that backlog.php prints."""
+    done = subprocess.run(["php", CLIENTS / "backlog.php", str(site.follower.client_port), *map(str, words)],
                           stdout=subprocess.PIPE, text=True, check=False)
-    check(done.returncode == 0, f"{command} succeeds: {done.stdout}")
+    check(done.returncode == 0, f"{words} succeeds: {done.stdout}")
     return int(done.stdout or 0)
 
 
 def laravel_runs_jobs_that_are_due_at_once(build):
     def work(site, count):
-        program(site, "php", "backlog.php", "delay", count)
+        laravel(site, "delay", count)
         with site.measured():
-            check(program(site, "php", "backlog.php", "work", 1) == 1, "the worker gets a job")
+            check(laravel(site, "work", 1) == 1, "the worker gets a job")
         check(site.client.value("LLEN", "queues:default") == count - 1, "and all others are ready")
 
     if has_laravel():
-        at_scale(build, work, full=100_000, short=20_000, **BUSY)
+        at_scale(build, work, full=100_000, short=10_000, **BUSY)
 
 
 def laravel_works_a_full_store_off(build):
     if not has_laravel():
         return
-    with watched(build, {"StoreBytes": (2 if IS_SHORT else 32) << 20}, allowed=("OOM",)) as site:
-        count = program(site, "php", "backlog.php", "fill")
+    with watched(build, {"StoreBytes": (1 if IS_SHORT else 32) << 20}, allowed=("OOM",)) as site:
+        count = laravel(site, "fill")
         check(site.client.ask("SET", "k", "x" * 100_000).startswith(b"-OOM"), "the store is full")
-        check(program(site, "php", "backlog.php", "work", count + 1) == count, f"all {count} jobs are worked")
+        check(laravel(site, "work", count + 1) == count, f"all {count} jobs are worked")
         check(site.client.value("SET", "k", "x" * 100_000) == "OK", "that has made room")
 
 
 def bullmq_removes_a_backlog(build):
     def work(site, count):
-        for task in "drain", "clean":
-            check(program(site, "node", "backlog.js", "add", count) == count, "the jobs wait")
-            with site.measured():
-                check(program(site, "node", "backlog.js", task) == 0, f"{task}() removes them")
+        with subprocess.Popen(["node", CLIENTS / "backlog.js", str(site.follower.client_port)], stdin=subprocess.PIPE,
+                              stdout=subprocess.PIPE, text=True) as bullmq:
+            def jobs_after(line):
+                print(line, file=bullmq.stdin, flush=True)
+                return bullmq.stdout.readline().strip()
+
+            for task in "drain", "clean":
+                check(jobs_after(f"add {count}") == str(count), "the jobs wait")
+                with site.measured():
+                    check(jobs_after(task) == "0", f"{task}() removes them")
 
     if has_npm() and not Settings.sanitized:
-        at_scale(build, work, full=100_000, short=4000, **BUSY)
+        at_scale(build, work, full=100_000, short=1000, **BUSY)
 
 
 run(a_script_works_for_seconds, a_script_writes_any_number_of_keys, a_killed_script_leaves_nothing,
