@@ -273,6 +273,7 @@ static void apply_entry(struct node *node, const struct entry *entry)
         node->store_source.size = entry->size;
         apply_commands(node, entry, ops);
         node->store_source.shared = NULL;
+        node->store_source.size = 0;
         break;
     default:
         fail_to_apply(node, entry, "its kind is unknown to this version: start a newer version");

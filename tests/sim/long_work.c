@@ -17,7 +17,7 @@ static void give_work(struct world *world, int slot, uint64_t most_ns)
 {
     struct world_machine *node = &world->machines[slot];
     struct random *random = &world->long_work;
-    struct machine_work work;
+    struct machine_work work = { 0 };
 
     if (node->machine.process == NULL || node->is_stopping)
         return;

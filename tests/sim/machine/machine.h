@@ -86,6 +86,7 @@ struct machine_work {
     uint64_t steps_before; /* so many others come first */
     uint64_t ns;           /* 0: there is none */
     uint64_t look_ns;      /* the process looks at its clock so often meanwhile */
+    bool is_of_write;      /* only steps count in which a write is applied */
 };
 
 #define MACHINE_DESCRIPTORS 1024

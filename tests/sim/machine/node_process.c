@@ -188,12 +188,18 @@ static void look_at(const struct machine *machine, struct untouched *seen)
     seen->other_calls = machine->calls - machine->breath_calls;
 }
 
+static bool applies_write(const struct node *node)
+{
+    return node->store_source.size != 0;
+}
+
 void node_process_step(struct machine *machine, void (*breathe)(struct node *node))
 {
     struct node *node = machine->process;
     struct untouched before, after;
 
-    if (!node->breath.is_allowed || !machine_work(machine)) {
+    if (!node->breath.is_allowed || (machine->work.is_of_write && !applies_write(node)) ||
+        !machine_work(machine)) {
         breathe(node);
         return;
     }

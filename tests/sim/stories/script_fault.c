@@ -87,7 +87,8 @@ static void terminate(struct script_run *run, int slot)
 /* work NODE TIME */
 static bool work(struct script_run *run)
 {
-    struct machine_work given = { .look_ns = run->plan.config.heartbeat_ms * MS_NS / 4 };
+    struct machine_work given = { .look_ns = run->plan.config.heartbeat_ms * MS_NS / 4,
+                                  .is_of_write = true };
     int slot;
 
     if (!workload_has(&run->plan.workload, FEATURE_LONG_WORK))
