@@ -1,9 +1,9 @@
 #!/usr/bin/env python3
 """Commands on much data are slow, and disturb nobody."""
 
-from cluster import check, run
+from cluster import Cluster, check, eventually, run
 from long_work import SECONDS, at_scale
-from resp import encode
+from resp import Resp, encode
 
 AT_ONCE = 5000  # elements in one command that fills a key
 
@@ -66,4 +66,18 @@ def large_sets_are_read_and_united(build):
     at_scale(build, work, full=2_000_000, short=60_000)
 
 
-run(keys_are_found_among_any_number, a_long_list_is_searched_and_read, large_sets_are_read_and_united, seconds=SECONDS)
+def a_start_need_not_repeat_much_work(build):
+    with Cluster(build, 1, None, {"SnapshotLogBytes": 2 << 20}) as cluster:
+        node = cluster.start()
+        with Resp(node.client_port) as client:
+            client.value("SADD", "s", *range(20_000))
+            client.value("SUNIONSTORE", "u", "s", "s")
+            check(node.status(60)["snapshots_saved"] == "0", "no snapshot is due yet")
+            client.value("SUNIONSTORE", "u", *["s"] * 10)
+            eventually("a few bytes of log are worth a snapshot", lambda: node.status(60)["snapshots_saved"] == "1")
+            client.ask_all([["INCR", "n"]] * 100)
+            check(len(node.grep("saving a snapshot")) == 1, "and no second one")
+
+
+run(keys_are_found_among_any_number, a_long_list_is_searched_and_read, large_sets_are_read_and_united,
+    a_start_need_not_repeat_much_work, seconds=SECONDS)

@@ -33,6 +33,8 @@
 /* The load is measured over at least this time, as there may be nothing to do between two slices by
  * chance. */
 #define LOAD_WINDOW_NS (20 * NODE_NS_PER_MS)
+/* A start takes about as long for a byte of log as for so much of kv_work_done(). */
+#define WORK_A_BYTE 16
 #define RETRY_MS_MIN 1000
 #define RETRY_MS_MAX 60000
 
@@ -54,9 +56,13 @@ static uint64_t due_bytes(const struct node *node, const struct storage_stats *s
     return bytes < stats->snapshot_bytes ? stats->snapshot_bytes : bytes;
 }
 
+/* A few bytes of log may stand for seconds of work, which each start would repeat. */
 static bool is_due(const struct node *node, const struct storage_stats *stats)
 {
-    return node->snapshot.is_asked_for || stats->bytes_since_snapshot > due_bytes(node, stats);
+    const uint64_t bytes = due_bytes(node, stats);
+
+    return node->snapshot.is_asked_for || stats->bytes_since_snapshot > bytes ||
+           (kv_work_done(node->kv) - node->snapshot.work_saved) / WORK_A_BYTE > bytes;
 }
 
 uint64_t node_snapshot_growth_bytes(const struct node *node, const struct storage_stats *stats)
@@ -139,6 +145,7 @@ static void begin(struct node *node)
     kv_stats(node->kv, &stats);
     pos.clock_ms = stats.clock_ms;
     own->index = pos.index;
+    own->work = kv_work_done(node->kv);
     own->started_ns = node->now_ns;
     int code = image_save_start(&own->saver, node->kv, node->storage, &pos, &image, &error);
     if (code < 0) {
@@ -238,6 +245,7 @@ static void settle(struct node *node)
         return;
     snapshot_save_abort(node->storage); /* resets the storage for the next snapshot */
     own->phase = NODE_SNAPSHOT_NONE;
+    own->work_saved = own->work;
     own->retry_ms = 0;
     own->is_asked_for = false;
     node->counters.snapshots_saved++;
@@ -256,6 +264,7 @@ void node_replace_state(struct node *node, struct kv *kv, const struct node_imag
     kv_free(node->old_kv);
     node->old_kv = node->kv;
     node->kv = kv;
+    node->snapshot.work_saved = kv_work_done(kv);
     node->applied_index = index;
     node_set_identity(node, &image->identity);
     node_limit_store(node);

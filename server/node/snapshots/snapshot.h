@@ -17,7 +17,8 @@ enum node_snapshot_phase { NODE_SNAPSHOT_NONE, NODE_SNAPSHOT_SAVING, NODE_SNAPSH
 struct node_snapshot {
     enum node_snapshot_phase phase;
     struct image_saver saver;
-    uint64_t index; /* the last entry in the snapshot */
+    uint64_t index;            /* the last entry in the snapshot */
+    uint64_t work, work_saved; /* kv_work_done() at that entry; and at the newest whole snapshot */
     uint64_t started_ns;
     uint64_t ended_ns, worked_ns; /* when work on it last ended, and how long that work took */
     /* if the log since the last snapshot exceeds these bytes, this one is late */
