@@ -847,18 +847,32 @@ void cost_combine_sets(const struct estimate *estimate)
                             work_times(sources, told_unknown(estimate)));
 }
 
+/* A bound on the answer that takes no look-up; UINT64_MAX: there is none. */
+static uint64_t told_at_a_glance(const struct store *store, const struct job *job)
+{
+    const uint64_t count = job->call->count + 1;
+
+    switch (job->call->opcode) {
+    case KV_CALL_GET_MANY:
+        return count * (store->value_size_max + JOB_ANSWER_BYTES);
+    case KV_CALL_HMGET:
+        return count * (store->element_size_max + JOB_ANSWER_BYTES);
+    case KV_CALL_HGETALL:
+    case KV_CALL_SMEMBERS:
+    case KV_CALL_LRANGE:
+    case KV_CALL_ZRANGE:
+        return weight_of(&job->first->item) * (ELEMENT_TOLD / JOB_WEIGHT_BYTES);
+    default:
+        return UINT64_MAX;
+    }
+}
+
 uint64_t cost_of_answer(const struct kv *kv, const struct job *job)
 {
-    const enum kv_opcode opcode = job->call->opcode;
-    struct kv_cost cost;
+    struct kv_cost cost = { .told = told_at_a_glance(kv->store, job) };
 
-    if (opcode == KV_CALL_HGETALL || opcode == KV_CALL_SMEMBERS || opcode == KV_CALL_LRANGE ||
-        opcode == KV_CALL_ZRANGE) { /* mostly all of the key would fit */
-        const uint64_t all = weight_of(&job->first->item) * (ELEMENT_TOLD / JOB_WEIGHT_BYTES);
-        if (all < told_room(kv->store))
-            return all;
-    }
-    kv_call_cost(kv, job->call, &(struct kv_pending){ .is_exact = true }, &cost);
+    if (cost.told >= told_room(kv->store))
+        kv_call_cost(kv, job->call, &(struct kv_pending){ .is_exact = true }, &cost);
     return cost.told;
 }
 

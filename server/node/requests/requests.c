@@ -295,17 +295,13 @@ static const char *why_too_much(const struct node *node, const struct kv_cost *c
     return NULL;
 }
 
-/* Whether a write may be taken by its bounds. Nobody knows what the entries of earlier leaders bring
- * to keys until they are applied. */
-static bool is_within_limits(const struct node *node, const struct kv_cost *cost)
+/* Whether a write that copies may not be taken by its bounds. Nobody knows what the entries of earlier
+ * leaders bring to keys until they are applied. */
+static bool is_unsure(const struct node *node, const struct kv_cost *cost)
 {
-    const struct kv_cost ahead = cost_ahead(node);
-
-    if (cost->sources > 0 &&
-        (node->applied_index < node->raft.term_start_index ||
-         ahead.grown + cost->grown > node->config->limits.store_bytes / UNSURE_PARTS))
-        return false;
-    return why_too_much(node, cost) == NULL && fits_store(node, ahead, cost);
+    return cost->sources > 0 &&
+           (node->applied_index < node->raft.term_start_index ||
+            cost_ahead(node).grown + cost->grown > node->config->limits.store_bytes / UNSURE_PARTS);
 }
 
 /* For a write whose bounds are too high. If it would pass in the store as it is, it waits for the
@@ -345,12 +341,16 @@ static enum client_verdict take_command(struct node *node, struct client *client
     if (cost.work > WORK_AHEAD_MAX / NODE_ENTRY_COMMANDS_MAX &&
         node->waiting.work_before > WORK_AHEAD_MAX)
         return CLIENT_HELD;
-    if (!is_within_limits(node, &cost) && waits_for_others(node, command, &cost))
-        return hold_at_limit(node, client);
-    if (why_too_much(node, &cost) != NULL)
-        return node_refuse(client, request, REPLY_REFUSED, why_too_much(node, &cost),
-                           &node->counters.busy);
     const char *full = node_why_full(node, command, &cost, &error);
+    if ((full != NULL && !fits_store(node, cost_ahead(node), &cost)) || is_unsure(node, &cost) ||
+        why_too_much(node, &cost) != NULL) {
+        if (waits_for_others(node, command, &cost))
+            return hold_at_limit(node, client);
+        if (why_too_much(node, &cost) != NULL)
+            return node_refuse(client, request, REPLY_REFUSED, why_too_much(node, &cost),
+                               &node->counters.busy);
+        full = node_why_full(node, command, &cost, &error);
+    }
     if (full != NULL && error == REPLY_BUSY &&
         waits_at_limit(node, client, request, kv_command_size(command)))
         return hold_at_limit(node, client);
