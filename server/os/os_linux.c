@@ -138,10 +138,11 @@ void os_expect_use(struct os *os, void *bytes, size_t size)
 {
     (void)os;
 #ifdef MADV_HUGEPAGE
-    const uintptr_t page = PAGE_BYTES;
-    uintptr_t from = ((uintptr_t)bytes + page - 1) & ~(page - 1);
+    /* All its pages: a part would split the mapping, and realloc() would have to copy it. */
+    const uintptr_t from = (uintptr_t)bytes & ~(uintptr_t)(PAGE_BYTES - 1);
     if (size >= LARGE_USE_BYTES) /* an error means that there are no huge pages */
-        (void)madvise((void *)from, ((uintptr_t)bytes + size - from) & ~(page - 1), MADV_HUGEPAGE);
+        (void)madvise((void *)from, (uintptr_t)bytes - from + malloc_usable_size(bytes),
+                      MADV_HUGEPAGE);
 #else
     (void)bytes, (void)size;
 #endif
