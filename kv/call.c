@@ -267,8 +267,7 @@ static const struct opcode opcodes[KV_OPCODE_PLACES] = {
     CHANGE(SET_VERSION)   = { "cas", 3, 2, 1, 1, 1, { TIME, COUNT }, TIMES, MAKES_KEYS, cost_set,
                               .carry_out = job_set_version, .event = "$set" },
     CHANGE(TOGETHER)      = { "exec", 3, 1, 0, 0, MANY, { COUNT }, 0, TELLS_MUCH, cost_together,
-                              .carry_out = job_together, .answer = job_together_read,
-                              .is_proper = job_together_is_proper },
+                              .carry_out = job_together, .answer = job_together_read },
     CHANGE(SET_UNIX_TIME) = { NULL, 3, 1, 0, 0, 0, { ANY }, 0, 0, cost_small,
                               .carry_out = job_set_unix_time },
     CHANGE(COMBINE_BITS)  = { "bitop", 3, 1, 1, 2, MANY, { CHOICE }, 0,
@@ -615,24 +614,27 @@ static bool number_fits(enum number kind, uint32_t options, int64_t number)
 
 /* Whether the number of arguments matches `count` and the opcode, and all keys among them are short
  * enough. */
-static bool arguments_fit(const struct opcode *opcode, const struct kv_call *call)
+static bool arguments_fit(const struct opcode *opcode, const struct kv_call *call,
+                          const struct kv_breath *breath)
 {
     const uint32_t grouped = call->count - ((opcode->traits & AFTER_KEY) != 0);
     struct kv_argument argument;
-    size_t offset = 0;
+    size_t offset = 0, due = KV_BREATH_BYTES;
     uint32_t i = 0;
 
     if (kv_call_size(call) > KV_CALL_SIZE_MAX || grouped > call->count ||
         grouped % opcode->group != 0 || grouped / opcode->group < opcode->groups_min ||
         grouped / opcode->group > opcode->groups_max)
         return false;
-    for (; kv_call_next(call, &offset, &argument); i++)
+    for (; kv_call_next(call, &offset, &argument); i++) {
         if (argument.size > KV_KEY_SIZE_MAX && is_key(opcode, i))
             return false;
+        job_breathe_at(breath, offset, &due);
+    }
     return i == call->count && offset == call->arguments_size;
 }
 
-bool kv_call_is_proper(const struct kv_call *call)
+bool kv_call_check(const struct kv_call *call, const struct kv_breath *breath)
 {
     const struct opcode *opcode = find_opcode(call->opcode);
 
@@ -640,7 +642,9 @@ bool kv_call_is_proper(const struct kv_call *call)
            call->database < KV_DATABASES && options_fit(opcode, call->options) &&
            number_fits(opcode->numbers[0], call->options, call->numbers[0]) &&
            number_fits(opcode->numbers[1], call->options, call->numbers[1]) &&
-           arguments_fit(opcode, call) && (opcode->is_proper == NULL || opcode->is_proper(call));
+           arguments_fit(opcode, call, breath) &&
+           (opcode->is_proper == NULL || opcode->is_proper(call)) &&
+           (call->opcode != KV_CALL_TOGETHER || job_together_is_proper(call, breath));
 }
 
 bool kv_call_changes(const struct kv_call *call)

@@ -608,7 +608,11 @@ void kv_call_read(const uint8_t *bytes, size_t size, struct kv_call *call);
 bool kv_call_parse(const uint8_t *bytes, size_t size, struct kv_call *call);
 /* Whether this program knows the opcode, and arguments, numbers and options are valid for it. Calls
  * within the call are checked too. */
-bool kv_call_is_proper(const struct kv_call *call);
+bool kv_call_check(const struct kv_call *call, const struct kv_breath *breath);
+static inline bool kv_call_is_proper(const struct kv_call *call)
+{
+    return kv_call_check(call, NULL);
+}
 /* The number of arguments of a valid call, those of calls within it included. */
 uint32_t kv_call_words(const struct kv_call *call);
 /* Whether argument `i` of a valid call is a key. */

@@ -28,14 +28,17 @@ static bool is_proper(const struct kv_command *command)
 
 /* Whether the value of a KV_CALL is a valid call that changes something. Other commands may have
  * any value. */
-static bool has_proper_value(const struct kv_command *command)
+static bool has_proper_value(const struct kv_command *command, const struct kv_breath *breath)
 {
     struct kv_call call;
     if (command->type != KV_CALL)
         return true;
     if (command->call != NULL)
-        return kv_call_is_proper(command->call) && command->call->opcode < KV_CALL_GET;
-    return kv_call_decode(command->value, command->value_size, &call) && call.opcode < KV_CALL_GET;
+        return kv_call_check(command->call, breath) && command->call->opcode < KV_CALL_GET;
+    if (command->value_size < KV_CALL_HEADER_SIZE)
+        return false;
+    kv_call_read(command->value, command->value_size, &call);
+    return kv_call_check(&call, breath) && call.opcode < KV_CALL_GET;
 }
 
 /* -- Calls ------------------------------------------------------------------------------------- */
@@ -114,7 +117,8 @@ size_t kv_command_size(const struct kv_command *command)
 size_t kv_command_encode_front(const struct kv_command *command, uint8_t *bytes)
 {
     assert(is_proper(command)); /* otherwise no node could decode it */
-    assert(has_proper_value(command));
+    /* Who encodes a longer one checks it, with a breath. */
+    assert(command->value_size > KV_BREATH_BYTES || has_proper_value(command, NULL));
 
     bytes_store(bytes, 1, command->type);
     bytes_store(bytes + 1, 1, command->has_identity ? FLAG_IDENTITY : 0);
@@ -148,7 +152,8 @@ size_t kv_command_encode(const struct kv_command *command, uint8_t *bytes)
 
 /* Sizes are compared with the bytes that remain, and never added up, so that no input can cause an
  * overflow. */
-size_t kv_command_decode(const uint8_t *bytes, size_t size, struct kv_command *command)
+size_t kv_command_check(const uint8_t *bytes, size_t size, struct kv_command *command,
+                        const struct kv_breath *breath)
 {
     if (size < KV_COMMAND_HEADER_SIZE)
         return 0;
@@ -187,7 +192,7 @@ size_t kv_command_decode(const uint8_t *bytes, size_t size, struct kv_command *c
         return 0;
     found.value = rest;
     rest += found.value_size;
-    if (!has_proper_value(&found))
+    if (!has_proper_value(&found, breath))
         return 0;
 
     *command = found;

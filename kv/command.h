@@ -69,8 +69,23 @@ size_t kv_command_encode(const struct kv_command *command, uint8_t *bytes);
 /* Writes everything before the value, and returns the size of that. */
 size_t kv_command_encode_front(const struct kv_command *command, uint8_t *bytes);
 
+/* To check a long call takes long, and needs no store. So the checks get a breath of their own, which
+ * they take after each KV_BREATH_BYTES (kv_allocator.breathe). Both the struct and `breathe` may be
+ * NULL. */
+#define KV_BREATH_BYTES 65536u
+struct kv_breath {
+    void (*breathe)(void *context);
+    void *context;
+};
+
 /* Reads one command from the start of `bytes`. Returns its size, or 0 if there is no valid command:
  * if it is incomplete, has an unknown type or flag, sets a field that its type must leave 0, has a
  * value longer than KV_VALUE_SIZE_MAX (a KV_CALL: than KV_CALL_SIZE_MAX), or is a KV_CALL whose value
  * is not a valid call that this program knows (kv/call.h). */
-size_t kv_command_decode(const uint8_t *bytes, size_t size, struct kv_command *command);
+size_t kv_command_check(const uint8_t *bytes, size_t size, struct kv_command *command,
+                        const struct kv_breath *breath);
+static inline size_t kv_command_decode(const uint8_t *bytes, size_t size,
+                                       struct kv_command *command)
+{
+    return kv_command_check(bytes, size, command, NULL);
+}

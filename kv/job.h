@@ -229,7 +229,16 @@ bool job_parse(const uint8_t *bytes, size_t size, struct kv_call *call);
 
 /* For KV_CALL_TOGETHER: the checks that the table of opcodes cannot express, whether the call
  * changes anything, and an iterator over the calls within it. */
-bool job_together_is_proper(const struct kv_call *call);
+bool job_together_is_proper(const struct kv_call *call, const struct kv_breath *breath);
+/* For a check that has come to `offset` in a call. `due` begins at KV_BREATH_BYTES. */
+static inline void job_breathe_at(const struct kv_breath *breath, size_t offset, size_t *due)
+{
+    if (offset < *due)
+        return;
+    *due = offset + KV_BREATH_BYTES;
+    if (breath != NULL && breath->breathe != NULL)
+        breath->breathe(breath->context);
+}
 bool job_together_changes(const struct kv_call *call);
 /* The next of the keys that it relies on; start with all 0. */
 struct watched {

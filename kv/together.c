@@ -20,18 +20,18 @@ uint32_t kv_watched_encode(uint32_t database, uint64_t version, uint8_t *bytes)
 }
 
 /* A call within KV_CALL_TOGETHER cannot be another KV_CALL_TOGETHER, so this recurses only once. */
-static bool decode_inner(const struct kv_argument *argument, struct kv_call *inner)
+static bool is_proper_inner(const struct kv_argument *argument, const struct kv_breath *breath)
 {
-    return argument->size >= KV_CALL_HEADER_SIZE &&
-           bytes_load(argument->bytes, 2) != KV_CALL_TOGETHER &&
-           kv_call_decode(argument->bytes, argument->size, inner);
+    struct kv_call inner;
+
+    return job_parse(argument->bytes, argument->size, &inner) && inner.opcode != KV_CALL_TOGETHER &&
+           kv_call_check(&inner, breath);
 }
 
-bool job_together_is_proper(const struct kv_call *call)
+bool job_together_is_proper(const struct kv_call *call, const struct kv_breath *breath)
 {
     struct kv_argument argument;
-    struct kv_call inner;
-    size_t offset = 0;
+    size_t offset = 0, due = KV_BREATH_BYTES;
 
     if (call->numbers[0] > call->count / 2)
         return false;
@@ -39,9 +39,11 @@ bool job_together_is_proper(const struct kv_call *call)
         if (!kv_call_next(call, &offset, &argument) || argument.size > KV_KEY_SIZE_MAX ||
             !kv_call_next(call, &offset, &argument) || !is_watched_version(&argument))
             return false;
-    while (kv_call_next(call, &offset, &argument))
-        if (!decode_inner(&argument, &inner))
+    while (kv_call_next(call, &offset, &argument)) {
+        if (!is_proper_inner(&argument, breath))
             return false;
+        job_breathe_at(breath, offset, &due);
+    }
     return true;
 }
 

@@ -311,7 +311,7 @@ static enum step parse_relayed(struct client *client, const uint8_t *bytes, size
     struct request request = { 0 };
     size_t needed;
 
-    switch (relay_decode_request(bytes, size, &request, &needed)) {
+    switch (relay_decode_request(bytes, size, &request, &needed, &client->clients->owner.steps)) {
     case RELAY_NEED_MORE:
         client->input_need = needed;
         return STEP_NEEDS;

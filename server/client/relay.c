@@ -59,17 +59,8 @@ static bool is_request_header(const uint8_t *bytes)
     return (bytes[4] == WIRE_CALL || bytes[4] == WIRE_SCRIPT) && load_u64(bytes + 16) == 0;
 }
 
-enum relay_status relay_decode_request(const uint8_t *bytes, size_t size, struct request *request,
-                                       size_t *size_needed)
+void relay_read_request(const uint8_t *bytes, struct request *request)
 {
-    *size_needed = RELAY_REQUEST_SIZE;
-    if (size < RELAY_REQUEST_SIZE)
-        return RELAY_NEED_MORE;
-    if (!is_request_header(bytes))
-        return RELAY_BROKEN;
-    *size_needed = load_u32(bytes);
-    if (size < *size_needed)
-        return RELAY_NEED_MORE;
     *request = (struct request){
         .type = bytes[4] == WIRE_INDEX    ? REQUEST_INDEX
                 : bytes[4] == WIRE_SCRIPT ? REQUEST_SCRIPT
@@ -78,14 +69,32 @@ enum relay_status relay_decode_request(const uint8_t *bytes, size_t size, struct
         .rights = load_u32(bytes + 12) | (uint64_t)load_u32(bytes + 28) << 32,
         .term = load_u64(bytes + 16),
     };
+    if (request->type != REQUEST_INDEX)
+        kv_call_read(bytes + RELAY_REQUEST_SIZE, load_u32(bytes + 8), &request->call);
+}
+
+enum relay_status relay_decode_request(const uint8_t *bytes, size_t size, struct request *request,
+                                       size_t *size_needed, const struct steps *steps)
+{
+    const struct kv_breath breath = breath_of(steps);
+
+    *size_needed = RELAY_REQUEST_SIZE;
+    if (size < RELAY_REQUEST_SIZE)
+        return RELAY_NEED_MORE;
+    if (!is_request_header(bytes))
+        return RELAY_BROKEN;
+    *size_needed = load_u32(bytes);
+    if (size < *size_needed)
+        return RELAY_NEED_MORE;
+    const size_t call_size = *size_needed - RELAY_REQUEST_SIZE;
+    if (bytes[4] != WIRE_INDEX && call_size < KV_CALL_HEADER_SIZE)
+        return RELAY_BROKEN;
+    relay_read_request(bytes, request);
     if (request->type == REQUEST_INDEX)
         return RELAY_WHOLE;
-    const uint8_t *call = bytes + RELAY_REQUEST_SIZE;
-    const size_t call_size = *size_needed - RELAY_REQUEST_SIZE;
-    bool is_call = request->type == REQUEST_SCRIPT
-                       ? kv_call_parse(call, call_size, &request->call)
-                       : kv_call_decode(call, call_size, &request->call);
-    if (!is_call)
+    if (request->type == REQUEST_SCRIPT
+            ? !kv_call_parse(bytes + RELAY_REQUEST_SIZE, call_size, &request->call)
+            : !kv_call_check(&request->call, &breath))
         return RELAY_BROKEN;
     const struct kv_command command = kv_command_of(&request->call);
     return command.type == KV_CALL || command.value_size <= KV_VALUE_SIZE_MAX ? RELAY_WHOLE

@@ -42,7 +42,9 @@ enum relay_status { RELAY_NEED_MORE, RELAY_WHOLE, RELAY_BROKEN };
 /* Reads the request at the front, which borrows its bytes. `size_needed` is the size of the whole
  * request. */
 enum relay_status relay_decode_request(const uint8_t *bytes, size_t size, struct request *request,
-                                       size_t *size_needed);
+                                       size_t *size_needed, const struct steps *steps);
+/* The same for a request that this node has encoded. */
+void relay_read_request(const uint8_t *bytes, struct request *request);
 
 enum relay_kind {
     RELAY_PIECE, /* `answer`; more pieces follow */

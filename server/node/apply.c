@@ -4,6 +4,7 @@
 #include <inttypes.h>
 #include <stdio.h>
 
+#include "server/client/encode.h"
 #include "server/node/apply.h"
 #include "server/node/effects.h"
 #include "server/node/state.h"
@@ -152,11 +153,13 @@ static size_t answer_batched_reads(struct node *node, struct op_list *ops, size_
 static uint32_t next_commands(const struct node *node, const uint8_t *bytes, size_t size,
                               struct kv_command *commands, size_t *used)
 {
+    const struct kv_breath breath = breath_of(&node->steps);
     uint32_t count = 0;
 
     *used = 0;
     while (count < KV_PREFETCH_MAX && *used < size) {
-        size_t command_size = kv_command_decode(bytes + *used, size - *used, &commands[count]);
+        size_t command_size =
+            kv_command_check(bytes + *used, size - *used, &commands[count], &breath);
         if (command_size == 0)
             break;
         *used += command_size;

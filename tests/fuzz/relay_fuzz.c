@@ -25,7 +25,7 @@ static enum relay_status take_request(const uint8_t *bytes, size_t size, size_t 
     struct request request;
     struct kv_argument argument;
     size_t offset = 0;
-    enum relay_status status = relay_decode_request(bytes, size, &request, needed);
+    enum relay_status status = relay_decode_request(bytes, size, &request, needed, NULL);
 
     if (status != RELAY_WHOLE)
         return status;

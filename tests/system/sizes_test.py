@@ -143,8 +143,7 @@ def what_is_too_large_is_refused_and_the_connection_stays(build):
         check(client.ask_all([["SET", "k", 1], ["EXEC"]]) == [QUEUED, ABORTED], "it runs nothing")
 
         client.ask("SET", "k", value[:MIB])
-        site.settle()
-        check(b"ask for less" in soon(client, encode(["MGET", *["k"] * 513]), "an answer"),
+        check(b"half of ClientMemoryBytes" in soon(client, encode(["MGET", *["k"] * 513]), "an answer"),
               "with the name of the limit")
         check(client.ask("STRLEN", "k") == b":%d\r\n" % MIB, "the connection stays")
 

@@ -825,6 +825,11 @@ START_TEST(a_key_is_as_long_as_keys_may_be)
 }
 END_TEST
 
+static void count_breath(void *context)
+{
+    ++*(int *)context;
+}
+
 START_TEST(only_its_size_limits_the_arguments_of_a_call)
 {
     enum { KEYS = 2 * KV_CALL_ARGUMENTS_MAX, SIZE = KV_CALL_HEADER_SIZE + 4 * KEYS };
@@ -834,7 +839,9 @@ START_TEST(only_its_size_limits_the_arguments_of_a_call)
     bytes_store(bytes, 4, SIZE);
     kv_call_encode(&(struct kv_call){ .opcode = KV_CALL_DELETE, .count = KEYS }, bytes + 4);
     call.arguments_size = sizeof bytes; /* the keys are empty */
-    ck_assert(kv_call_is_proper(&call));
+    int breaths = 0;
+    ck_assert(kv_call_check(&call, &(struct kv_breath){ count_breath, &breaths }));
+    ck_assert_int_ge(breaths, SIZE / KV_BREATH_BYTES);
     ck_assert_uint_eq(kv_call_words(&call), 1 + KEYS);
 
     for (uint32_t more = 0; more < 2; more++) {

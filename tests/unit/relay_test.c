@@ -90,14 +90,14 @@ START_TEST(a_request_arrives_wherever_it_is_cut)
 
     memset(bytes + size, 0x5a, 8); /* the next one */
     for (size_t cut = 0; cut < size; cut++) {
-        ck_assert_int_eq(relay_decode_request(exactly(bytes, cut), cut, &got, &needed),
+        ck_assert_int_eq(relay_decode_request(exactly(bytes, cut), cut, &got, &needed, NULL),
                          RELAY_NEED_MORE);
         ck_assert_uint_gt(needed, cut);
         ck_assert_uint_le(needed, size);
     }
     for (size_t more = 0; more <= 8; more += 8) {
         ck_assert_int_eq(
-            relay_decode_request(exactly(bytes, size + more), size + more, &got, &needed),
+            relay_decode_request(exactly(bytes, size + more), size + more, &got, &needed, NULL),
             RELAY_WHOLE);
         ck_assert_uint_eq(needed, size);
         check_same(&got, &requests[_i]);
@@ -119,7 +119,7 @@ START_TEST(the_longest_value_arrives)
         kv_call_add(&request.call, value, KV_VALUE_SIZE_MAX + more);
         const struct relay_request made = relay_make_request(&request);
         relay_encode_request(&made, bytes, NULL);
-        ck_assert_int_eq(relay_decode_request(bytes, made.size, &got, &needed),
+        ck_assert_int_eq(relay_decode_request(bytes, made.size, &got, &needed, NULL),
                          more == 0 ? RELAY_WHOLE : RELAY_BROKEN);
     }
     free(value);
@@ -146,11 +146,11 @@ START_TEST(what_is_no_request_is_refused_by_its_head)
     size_t needed;
 
     (void)encode(0, bytes);
-    ck_assert_int_eq(relay_decode_request(bytes, RELAY_REQUEST_SIZE, &got, &needed),
+    ck_assert_int_eq(relay_decode_request(bytes, RELAY_REQUEST_SIZE, &got, &needed, NULL),
                      RELAY_NEED_MORE);
     bytes[bad_requests[_i].at] = bad_requests[_i].byte;
     ck_assert_msg(relay_decode_request(exactly(bytes, RELAY_REQUEST_SIZE), RELAY_REQUEST_SIZE, &got,
-                                       &needed) == RELAY_BROKEN,
+                                       &needed, NULL) == RELAY_BROKEN,
                   "%s", bad_requests[_i].name);
 }
 END_TEST
@@ -171,7 +171,7 @@ START_TEST(what_is_no_call_is_refused)
     size_t needed, size = encode(0, bytes);
 
     bytes[bad_calls[_i].at] = 0x77;
-    ck_assert_msg(relay_decode_request(bytes, size, &got, &needed) == RELAY_BROKEN, "%s",
+    ck_assert_msg(relay_decode_request(bytes, size, &got, &needed, NULL) == RELAY_BROKEN, "%s",
                   bad_calls[_i].name);
 }
 END_TEST

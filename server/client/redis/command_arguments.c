@@ -187,10 +187,12 @@ const char *call_make(struct command_scratch *scratch, struct request *request)
 {
     const char *error = call_make_script(scratch, REQUEST_CALL, request);
 
-    if (error == NULL && kv_command_type_of(&scratch->call) == KV_CALL &&
-        !kv_call_is_proper(&scratch->call))
+    if (error != NULL || kv_command_type_of(&scratch->call) != KV_CALL)
+        return error;
+    const struct kv_breath breath = breath_of(scratch->steps);
+    if (!kv_call_check(&scratch->call, &breath))
         return "ERR not offered with these arguments"; /* it would stop every node */
-    return error;
+    return NULL;
 }
 
 /* -- Errors ----------------------------------------------------------------------------- */

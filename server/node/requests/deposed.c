@@ -3,6 +3,7 @@
 #include <stdlib.h>
 
 #include "server/base/deadline.h"
+#include "server/client/encode.h"
 #include "server/client/relay.h"
 #include "server/node/effects.h"
 #include "server/node/state.h"
@@ -31,10 +32,11 @@ struct commands {
     size_t size;
 };
 
-static void next_write(struct commands *commands, struct kv_call *call)
+static void next_write(const struct node *node, struct commands *commands, struct kv_call *call)
 {
+    const struct kv_breath breath = breath_of(&node->steps);
     struct kv_command command;
-    size_t size = kv_command_decode(commands->bytes, commands->size, &command);
+    size_t size = kv_command_check(commands->bytes, commands->size, &command, &breath);
 
     commands->bytes += size;
     commands->size -= size;
@@ -106,7 +108,7 @@ static void take(struct node *node, struct haul *haul, struct op_list *list,
 
         steps_add(&node->steps);
         if (op->is_write && commands->size > 0)
-            next_write(commands, &request.call);
+            next_write(node, commands, &request.call);
         if (!is_kept(node, op, commands) || (op->is_for_this_node && !ask_again(node, list, op)))
             continue;
         if (!op->is_for_this_node) {

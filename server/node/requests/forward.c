@@ -411,9 +411,8 @@ void node_forward_again(struct node *node, const struct node_forwarded *forwarde
                         const uint8_t *bytes)
 {
     struct request request;
-    size_t size;
 
-    (void)relay_decode_request(bytes, forwarded->size, &request, &size);
+    relay_read_request(bytes, &request);
     request.noreply = forwarded->noreply;
     struct node_lane *lane = lane_for(node, &request);
     push(node, lane, forwarded->client, &request);

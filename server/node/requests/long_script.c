@@ -232,13 +232,11 @@ static void run_slice(struct node *node)
 static void try_to_begin(struct node *node)
 {
     struct node_long_script *script = &node->long_script;
-    size_t size;
 
     if (!may_begin(node))
         return;
     const struct op *op = &script->ops.ops[0];
-    (void)relay_decode_request(op_list_asked(&script->ops, op), op->asked_size, &script->request,
-                               &size);
+    relay_read_request(op_list_asked(&script->ops, op), &script->request);
     if (node_has_rights(node, script->request.rights))
         begin(node);
     else

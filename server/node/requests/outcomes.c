@@ -56,11 +56,9 @@ static bool read_now(struct node *node, struct node_lane *lane)
     struct kv_listener listener;
     struct kv_stats stats;
     struct request request;
-    size_t size;
 
     size_t before = begin_answer(lane, &listener);
-    (void)relay_decode_request(buffer_front(&lane->requests) + lane->seen_bytes,
-                               lane->requests.size - lane->seen_bytes, &request, &size);
+    relay_read_request(buffer_front(&lane->requests) + lane->seen_bytes, &request);
     kv_stats(node->kv, &stats);
     if (!node_has_rights(node, request.rights))
         node_tell_lost_rights(&listener);
@@ -134,12 +132,10 @@ static bool was_program(const struct node *node, const struct node_lane *lane,
 {
     const struct kv_call call = kv_command_call(command);
     struct request request;
-    size_t size;
 
     if (call.opcode != KV_CALL_TOGETHER || lane != &node->forward.lanes[LANE_REQUESTS])
         return false;
-    (void)relay_decode_request(buffer_front(&lane->requests) + lane->seen_bytes,
-                               lane->requests.size - lane->seen_bytes, &request, &size);
+    relay_read_request(buffer_front(&lane->requests) + lane->seen_bytes, &request);
     return request.call.arguments_size != call.arguments_size ||
            memcmp(request.call.arguments, call.arguments, call.arguments_size) != 0;
 }

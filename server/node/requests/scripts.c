@@ -7,6 +7,7 @@
 #include <string.h>
 
 #include "server/base/endian.h"
+#include "server/client/encode.h"
 #include "server/client/redis/command_arguments.h"
 #include "server/client/redis/session.h"
 #include "server/client/relay.h"
@@ -335,18 +336,12 @@ static void add_command(struct node *node, const struct kv_command *command)
 {
     struct buffer *commands = &node->scripts.commands;
     const size_t size = kv_command_size(command);
-    struct kv_call call = *command->call;
-    struct kv_command in_place = *command;
     const struct kv_cost cost = node_program_cost(node);
 
     node_count_command(&node->waiting, size, &cost);
     if (!buffer_reserve(commands, size))
         abort();
-    uint8_t *arguments = buffer_end(commands) + size - call.arguments_size;
-    steps_copy(&node->steps, arguments, call.arguments, call.arguments_size);
-    call.arguments = arguments;
-    in_place.call = &call;
-    buffer_added(commands, kv_command_encode(&in_place, buffer_end(commands)));
+    buffer_added(commands, encode_command(command, buffer_end(commands), &node->steps));
 }
 
 void node_keep_script_answer(struct node *node, const struct op *op, const struct request *request,

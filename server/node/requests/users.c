@@ -2,6 +2,7 @@
 
 #include <string.h>
 
+#include "server/client/encode.h"
 #include "server/client/redis/rights.h"
 #include "server/node/state.h"
 
@@ -31,14 +32,15 @@ void node_refresh_users(struct node *node)
     users->have_changed = false;
 }
 
-static bool changes_users(const struct entry *entry)
+static bool changes_users(const struct node *node, const struct entry *entry)
 {
+    const struct kv_breath breath = breath_of(&node->steps);
     const uint8_t *bytes = entry->payload;
     size_t left = entry->size - ENTRY_HEADER_SIZE;
     struct kv_command command;
 
     while (entry->kind == ENTRY_COMMANDS && left > 0) {
-        const size_t size = kv_command_decode(bytes, left, &command);
+        const size_t size = kv_command_check(bytes, left, &command, &breath);
         if (size == 0)
             return true; /* the store will refuse it */
         const struct kv_call call = kv_command_call(&command);
@@ -63,7 +65,7 @@ void node_find_changes_of_users(struct node *node)
         return;
     }
     for (uint64_t index = first; index <= last; index++) {
-        if (storage_entry(node->storage, index, &entry, &error) < 0 || changes_users(&entry))
+        if (storage_entry(node->storage, index, &entry, &error) < 0 || changes_users(node, &entry))
             node->users.until = index;
     }
 }

@@ -632,9 +632,11 @@ void node_serve_behind(struct node *node, const struct kv_call *call)
         return;
     }
     const uint64_t watched = (uint64_t)call->numbers[0];
-    for (uint32_t i = 0; kv_call_next(call, &offset, &item); i++)
+    for (uint32_t i = 0; kv_call_next(call, &offset, &item); i++) {
+        steps_add_bytes(&node->steps, item.size);
         if (i >= 2 * watched && kv_call_decode(item.bytes, item.size, &one))
             serve_behind(node, &one, watched == 0 && one.opcode != KV_CALL_LMOVE);
+    }
 }
 
 /* Returns false if the batch has no room now. A key whose calls are under way is marked again when they
