@@ -148,15 +148,14 @@ def a_script_is_refused_while_nothing_commits(build):
 
 
 def scripts_take_turns_at_uncommitted_bytes(build):
-    """That limit passes by itself, so it is no reason for OOM; unless one script alone writes more."""
+    """That limit passes by itself, so it is no reason for OOM."""
     source = "local v = string.rep('x', 1000):rep(500) for _, k in ipairs(KEYS) do redis.call('SET', k, v) end return 1"
-    timing = {"HeartbeatMs": 500, "ElectionMinMs": 1000, "ElectionMaxMs": 1000}
-    with Cluster(build, 1, timing, limits={"UncommittedBytes": 1 << 20, "ValueBytes": 1 << 19}) as cluster:
+    with Cluster(build, 1, limits={"UncommittedBytes": 1 << 20, "ValueBytes": 1 << 19}) as cluster:
         cluster.start()
         with Resp(cluster.nodes[0].client_port, timeout=patience(20)) as client:
             answers = set(client.ask_all([("EVAL", source, 1, "a"), ("EVAL", source, 2, "a", "b")] * 10))
             check(answers == {b":1\r\n"}, f"all are carried out: {answers}")
-            check(client.ask("EVAL", source, 3, "c", "d", "e").startswith(b"-OOM"), "this one can never be")
+            check(client.ask("EVAL", source, 3, "c", "d", "e") == b":1\r\n", "also one that alone writes more")
 
 
 def requests_can_be_told_apart(build):
