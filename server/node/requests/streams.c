@@ -252,9 +252,12 @@ void node_on_stream(void *context, uint32_t from, const struct peer_stream *piec
 
 void node_retry_streams(struct node *node)
 {
-    for (int i = 0; i < NODE_STREAMS_MAX && node->stream_count > 0; i++)
-        if (node->streams[i].client != NULL)
-            client_retry(node->streams[i].client);
+    for (int i = 0; i < NODE_STREAMS_MAX && node->stream_count > 0; i++) {
+        const struct node_stream *stream = &node->streams[i];
+        /* A try in vain would wake a read that waits for these answers, and so in every turn. */
+        if (stream->client != NULL && (stream->is_cut || node_stream_room(node, stream->from) > 0))
+            client_retry(stream->client);
+    }
 }
 
 /* -- The end ----------------------------------------------------------------------------------- */
