@@ -9,6 +9,7 @@ from load.workload import Workload
 
 MEMBERS = 300
 REPEATS = 100  # about 20 ms of work at each node: more than shares an entry
+OLD_REFUSALS = ("ERR this is too much work", "ERR the answer may be longer")  # by what writes under way might add
 
 
 class LongCommands(Workload):
@@ -24,7 +25,8 @@ class LongCommands(Workload):
         commands = [["SADD", new, *range(MEMBERS)], ["RENAME", new, cur],
                     ["ZUNIONSTORE", out, REPEATS, *[cur] * REPEATS], ["SINTERCARD", REPEATS, *[cur] * REPEATS],
                     ["KEYS", out], ["DEL", out]]
-        _, renamed, united, common, keys, _ = await run.shared().ask_all(commands, expected=("ERR no such key",))
+        expected = ("ERR no such key", *(() if run.is_new else OLD_REFUSALS))
+        _, renamed, united, common, keys, _ = await run.shared().ask_all(commands, expected=expected)
         for reply in united, common:
             check(not is_done(reply) or reply == MEMBERS or (reply == 0 and not is_done(renamed)),
                   f"a set that is combined with itself has all its members: {reply}")
