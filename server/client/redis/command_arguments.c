@@ -183,16 +183,21 @@ const char *call_make_script(struct command_scratch *scratch, enum request_type 
     return NULL;
 }
 
+static bool is_proper(const struct command_scratch *scratch)
+{
+    if (scratch->call.arguments_size < KV_BREATH_BYTES)
+        return kv_call_is_proper(&scratch->call);
+    const struct kv_breath breath = breath_of(scratch->steps);
+    return kv_call_check(&scratch->call, &breath);
+}
+
 const char *call_make(struct command_scratch *scratch, struct request *request)
 {
     const char *error = call_make_script(scratch, REQUEST_CALL, request);
 
-    if (error != NULL || kv_command_type_of(&scratch->call) != KV_CALL)
-        return error;
-    const struct kv_breath breath = breath_of(scratch->steps);
-    if (!kv_call_check(&scratch->call, &breath))
+    if (error == NULL && kv_command_type_of(&scratch->call) == KV_CALL && !is_proper(scratch))
         return "ERR not offered with these arguments"; /* it would stop every node */
-    return NULL;
+    return error;
 }
 
 /* -- Errors ----------------------------------------------------------------------------- */
