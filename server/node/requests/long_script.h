@@ -3,7 +3,8 @@
  * and an interpreter of its own, and gets a slice of each turn. So the node goes on answering reads,
  * other nodes and operators.
  *
- *     waits   writes and scripts stay at their connections, until the log is applied
+ *     waits   writes and scripts stay at their connections, and no wait is served (wanted.h), until
+ *             the log is applied
  *     runs    nothing is proposed, so the store stands still. Keys do not expire: reads of those
  *             whose time is up wait (ended.h). After LONG_SCRIPT_BUSY_MS, writes get BUSY
  *

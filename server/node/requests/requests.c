@@ -386,7 +386,7 @@ bool node_log_own(struct node *node, const struct kv_command *command, const cha
     *no_space = NULL;
     kv_call_cost(node->kv, command->call, &pending, &cost);
     if (node->raft.role != RAFT_LEADER || node->raft.transfer_to != RAFT_NODE_NONE ||
-        node_runs_long_script(node) || !node_takes_calls(node) || node_awaits_room(node) ||
+        node_has_long_script(node) || !node_takes_calls(node) || node_awaits_room(node) ||
         node_large_is_next(node) || !fits_batch(node, command, &cost))
         return false;
     /* What is put back was in the store before, so it may exceed StoreBytes. */

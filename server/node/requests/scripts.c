@@ -206,16 +206,18 @@ void node_begin_program(struct node *node, const struct client *client,
     };
 }
 
-/* Prepares to run a script. Returns false if it must wait for a later turn. */
+/* Prepares to run a script. Returns false if it must wait for a later turn. The turn in which a long
+ * script has ended is for what that has held up, or the next one could hold it up again. */
 static bool begin(struct node *node)
 {
     struct node_scripts *scripts = &node->scripts;
     uint64_t clock_ms = log_clock_ms(&node->clock, node->now_ns);
 
     if (scripts->turn == SCRIPTS_WAIT || scripts->turn == SCRIPTS_DONE ||
-        node_scripts_are_busy(node) || node_has_long_script(node) || !is_applied(node) ||
-        clock_ms == 0 || !node_round_can_open(node) || !node_has_batch_left(node) ||
-        node_large_is_next(node) || node_awaits_room(node) ||
+        node_scripts_are_busy(node) || node_has_long_script(node) ||
+        node->long_script.interpreter != NULL || !is_applied(node) || clock_ms == 0 ||
+        !node_round_can_open(node) || !node_has_batch_left(node) || node_large_is_next(node) ||
+        node_awaits_room(node) ||
         node->waiting.size + scripts->commands.size > SCRIPT_SHARED_BYTES_MAX)
         return false;
     node_make_interpreter(node);
