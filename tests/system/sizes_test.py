@@ -2,6 +2,7 @@
 """Large requests and answers are slow, and disturb nobody. What is too large is refused at once."""
 
 import itertools
+import select
 import time
 
 import disks
@@ -81,10 +82,9 @@ def the_largest_write_is_kept_like_any_other(build):
         site.other.kill()
         with site.leader.connect(60) as text:
             site.client.send(encode(["RPUSH", "list", *values]))
-            while (reply := text.ask(set_request("small", b"1"))).code == "OK" and \
-                    site.leader.status(60)["keys"] != "3":
-                pass
-            check(reply.code == "OK", f"writes of the text protocol wait for it: {reply}")
+            while not select.select([site.client.socket], [], [], 0)[0]:
+                reply = text.ask(set_request("small", b"1"))
+                check(reply.code == "OK", f"writes of the text protocol wait for it: {reply}")
         check(site.client.raw() == b":%d\r\n" % count, "it is taken")
         site.client.ask("SET", "later", 1)
         make_whole(site.cluster)
