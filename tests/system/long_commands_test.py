@@ -5,7 +5,7 @@ from cluster import Cluster, check, eventually, run
 from long_work import SECONDS, at_scale
 from resp import Resp, encode
 
-AT_ONCE = 5000  # elements in one command that fills a key
+AT_ONCE = 2000  # elements in one command that fills a key
 
 
 def fill(site, command, count, words):
@@ -37,7 +37,7 @@ def keys_are_found_among_any_number(build):
 
 def a_long_list_is_searched_and_read(build):
     def work(site, count):
-        padding = b"x" * (400 if count < 200_000 else 0)  # even a short one is beyond what older nodes search
+        padding = b"x" * (4000 if count < 200_000 else 0)  # even a short one is beyond what older nodes search
         jobs = [b"job:%d%s" % (i, padding) for i in range(count)]
         fill(site, ["RPUSH", "q"], count, lambda i: [jobs[i]])
         check(measure(site, "LPOS", "q", jobs[-1]) == b":%d\r\n" % (count - 1), "the last job is found")
@@ -50,7 +50,7 @@ def a_long_list_is_searched_and_read(build):
         flushes = int(site.leader.status(60)["flushes"]) - before
         check(answers == b":1\r\n" * 200 and flushes < 50, f"a pipeline of 200 LREMs shares entries: {flushes} flushes")
 
-    at_scale(build, work, full=2_000_000, short=120_000)
+    at_scale(build, work, full=2_000_000, short=13_000)
 
 
 def large_sets_are_read_and_united(build):
@@ -59,11 +59,11 @@ def large_sets_are_read_and_united(build):
         fill(site, ["ZADD", "z"], count, lambda i: (i, b"member:%d" % i))
         members = measure(site, "SMEMBERS", "s").split(b"\r\n")
         check(members[0] == b"*%d" % count and set(members[2::2]) == {b"member:%d" % i for i in range(count)}, "all come")
-        times = 1 if count >= 200_000 else 5  # even short ones are beyond what older nodes unite
+        times = 1 if count >= 200_000 else 15  # even short ones are beyond what older nodes unite
         check(measure(site, "ZUNIONSTORE", "u", 2 * times, *["z", "s"] * times) == b":%d\r\n" % count, "they are united")
         check(site.client.value("ZSCORE", "u", "member:7") == b"%d" % (8 * times), "with the sums of their scores")
 
-    at_scale(build, work, full=2_000_000, short=60_000)
+    at_scale(build, work, full=2_000_000, short=20_000)
 
 
 def a_start_need_not_repeat_much_work(build):
