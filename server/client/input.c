@@ -425,9 +425,16 @@ static enum step parse_all(struct client *client, const uint8_t *bytes, size_t s
 
 /* -- Leftovers --------------------------------------------------------------------------------- */
 
+/* How much of a buffer counts as memory for clients. The node at the other end of a stream has taken
+ * the request by its own limits, and would send it again and again if it did not fit here. */
+static size_t counted(const struct client *client, size_t capacity)
+{
+    return capacity > LARGE_INPUT_SIZE && client_is_stream(client) ? LARGE_INPUT_SIZE : capacity;
+}
+
 void input_release(struct client *client)
 {
-    client->clients->input_memory -= client->input_capacity;
+    client->clients->input_memory -= counted(client, client->input_capacity);
     client->clients->memory_was_released |= client->input_capacity > 0;
     free(client->input);
     client->input = NULL;
@@ -464,7 +471,8 @@ static bool reserve(struct client *client, size_t size, size_t most)
         capacity *= 2;
     if (capacity > most && size <= most)
         capacity = most;
-    if (!clients_make_room(clients, client, capacity - client->input_capacity)) {
+    const size_t growth = counted(client, capacity) - counted(client, client->input_capacity);
+    if (!clients_make_room(clients, client, growth)) {
         client_close_later(client, "memory for clients is used up (ClientMemoryBytes)",
                            &clients->stats.closed_memory);
         return false;
@@ -473,7 +481,7 @@ static bool reserve(struct client *client, size_t size, size_t most)
         client_close_later(client, "out of memory", &clients->stats.closed_memory);
         return false;
     }
-    clients->input_memory += capacity - client->input_capacity;
+    clients->input_memory += growth;
     client->input_capacity = capacity;
     return true;
 }

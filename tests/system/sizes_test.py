@@ -148,6 +148,12 @@ def what_is_too_large_is_refused_and_the_connection_stays(build):
         check(client.ask("STRLEN", "k") == b":%d\r\n" % MIB, "the connection stays")
 
 
+def a_leader_takes_all_that_a_follower_has_taken(build):
+    """A score takes more bytes between nodes than it did from the client."""
+    with watched(build, {"ClientMemoryBytes": 3 * MIB, "OutputBytes": MIB}, keeps_leader=False) as site:
+        check(site.client.ask("ZADD", "z", *[1, "m"] * 200_000) == b":1\r\n", "also beyond its ClientMemoryBytes")
+
+
 def older_nodes_get_nothing_that_they_cannot_take(build):
     if (released := build_released()) is None:
         print("  left out: the history of the repository is not there")
@@ -191,4 +197,5 @@ def a_small_disk_keeps_no_room_for_large_values(build):
 
 run(a_transaction_has_any_number_of_commands, a_command_has_any_number_of_words, large_values_follow_each_other,
     the_largest_write_is_kept_like_any_other, what_is_too_large_is_refused_and_the_connection_stays,
-    older_nodes_get_nothing_that_they_cannot_take, a_small_disk_keeps_no_room_for_large_values, seconds=SECONDS)
+    a_leader_takes_all_that_a_follower_has_taken, older_nodes_get_nothing_that_they_cannot_take,
+    a_small_disk_keeps_no_room_for_large_values, seconds=SECONDS)
