@@ -843,6 +843,8 @@ void kv_call(struct kv *kv, const struct kv_call *call, const struct kv_listener
         told_end(kv->store);
         return;
     }
+    struct pages *pages = database->items.pages;
+    const uint64_t pages_bytes = pages->memory.bytes;
     if (kv_is_observed(kv->store))
         kv->store->observed = call;
     if (opcode->carry_out == NULL && listener != NULL)
@@ -850,6 +852,10 @@ void kv_call(struct kv *kv, const struct kv_call *call, const struct kv_listener
     else if (opcode->carry_out != NULL && types_fit(database, opcode, &job, &first))
         opcode->carry_out(database, &job);
     kv->store->observed = NULL;
+    /* Dropped pages count against no limit, and one entry may build a collection anew many times. So a
+     * call frees as many as it has taken. */
+    if (pages->dropped != 0)
+        pages_shrink_to(pages, pages_bytes);
 }
 
 /* Whether a read is within its bounds, by the store as it is. If not, answers with an error. */

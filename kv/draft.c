@@ -63,7 +63,7 @@ void kv_draft_begin(struct kv_draft *draft, const struct kv *kv, uint64_t clock_
 
     assert(!draft->has_begun && clock_ms >= LONG_DEAD_MS);
     draft->has_begun = true;
-    draft->pages_bytes = kv->items.pages->memory.bytes;
+    draft->pages_bytes = pages_held_bytes(kv->items.pages);
     for (uint32_t i = 0; i < KV_DATABASES; i++) {
         draft->parts[i].kv = kv_database(kv, i);
         draft->parts[i].own = kv_database_of(draft->own, i);
@@ -89,7 +89,7 @@ void kv_draft_end(struct kv_draft *draft)
 struct kv_draft_bytes kv_draft_bytes(const struct kv_draft *draft)
 {
     const struct store *own = draft->own->store;
-    const uint64_t pages = draft->own->items.pages->memory.bytes;
+    const uint64_t pages = pages_held_bytes(draft->own->items.pages);
     struct kv_draft_bytes bytes = {
         .keys = own->memory.bytes,
         .pages = pages > draft->pages_bytes ? pages - draft->pages_bytes : 0,

@@ -27,7 +27,7 @@ void kv_draft_end(struct kv_draft *draft); /* harmless if none has begun */
 /* The memory that the draft holds. The store counts `pages` among its own while the draft lasts. */
 struct kv_draft_bytes {
     uint64_t keys;  /* all that its calls have named, and their tables */
-    uint64_t pages; /* of large collections: new ones and copies, even if they were dropped again */
+    uint64_t pages; /* of large collections: new ones and copies */
 };
 struct kv_draft_bytes kv_draft_bytes(const struct kv_draft *draft);
 

@@ -605,8 +605,7 @@ void kv_stats(const struct kv *kv, struct kv_stats *stats)
     const struct store *store = kv->store;
 
     const uint64_t pages = store->pages.memory.bytes;
-    const uint64_t dropped =
-        store->pages.dropped_bytes < pages ? store->pages.dropped_bytes : pages;
+    const uint64_t dropped = pages - pages_held_bytes(&store->pages);
 
     *stats = (struct kv_stats){
         .memory_bytes = store->memory.bytes + pages - dropped,

@@ -256,6 +256,12 @@ bool pages_give_back(struct pages *pages, uint32_t count)
     return pages->dropped != 0;
 }
 
+void pages_shrink_to(struct pages *pages, uint64_t bytes)
+{
+    while (pages->memory.bytes > bytes && pages_give_back(pages, 1))
+        memory_step(&pages->memory);
+}
+
 /* -- Strings ----------------------------------------------------------------------------------- */
 
 static const struct long_string *long_string(const struct pages *pages, const uint8_t *encoded)

@@ -56,6 +56,15 @@ uint32_t pages_release(struct pages *pages, uint32_t blocks);
 /* Frees at most `count` pages without a holder; 1024 take about half a millisecond. Returns whether
  * there are more: call it once a turn until there are none. */
 bool pages_give_back(struct pages *pages, uint32_t count);
+/* Frees pages without a holder until all take no more than `bytes`, or there are no such pages. */
+void pages_shrink_to(struct pages *pages, uint64_t bytes);
+
+/* About the memory of the pages that have a holder. */
+static inline uint64_t pages_held_bytes(const struct pages *pages)
+{
+    return pages->dropped_bytes < pages->memory.bytes ? pages->memory.bytes - pages->dropped_bytes
+                                                      : 0;
+}
 
 /* -- For trees --------------------------------------------------------------------------------- */
 

@@ -5,7 +5,7 @@ when it arrived. No entry ends a node."""
 import contextlib
 import time
 
-from cluster import CALM, CROWD, Cluster, check, eventually, patience, run
+from cluster import CALM, CROWD, Cluster, Settings, check, eventually, patience, run
 from long_work import watched
 from membership import hand_over
 from released import build_released
@@ -89,6 +89,22 @@ def expiries_take_an_eighth_more_at_most(build):
         check(client.value("EXPIRE", 0, 500) == 1 and client.value("EXPIRE", count - 1, 0) == 1, "what takes no memory goes on")
 
 
+def what_an_entry_drops_does_not_pile_up(build):
+    """Each of these would take more than 80 MiB, while the store never has a tenth of that."""
+    with watched(build, {"StoreBytes": 32 << 20}, keeps_leader=False) as site:
+        def within_memory(*commands):
+            answer = site.client.ask_all(commands)[-1]
+            site.settle()
+            check(site.peak_bytes() < 56 << 20 or Settings.sanitized, f"{commands[-1][:2]}: {site.peak_bytes()} bytes")
+            return answer
+
+        site.client.value("SADD", "set", *(b"%1000d" % i for i in range(2000)))
+        within_memory(["EVAL", "for i = 1, 30 do redis.call('SUNIONSTORE', 'out', 'set') end", 0])
+        check(site.client.value("SCARD", "out") == 2000, "a script stores a union again and again")
+        flushes = "for i = 1, 200 do redis.call('MSET', unpack(ARGV)) redis.call('FLUSHDB') end"
+        check(b"StoreBytes" in within_memory(["EVAL", flushes, 0, *range(2200)]), "cleared databases count")
+
+
 def with_release(scene):
     def run_scene(build):
         released = build_released()
@@ -144,5 +160,5 @@ def nodes_of_the_release_get_no_long_work(build, released):
 
 
 run(no_command_gets_past_the_bounds_behind_another, a_union_behind_a_rename_keeps_store_bytes,
-    small_copies_fit_beside_a_large_one, expiries_take_an_eighth_more_at_most, a_log_that_aborts_the_release_opens,
-    nodes_of_the_release_get_no_long_work, seconds=120)
+    small_copies_fit_beside_a_large_one, expiries_take_an_eighth_more_at_most, what_an_entry_drops_does_not_pile_up,
+    a_log_that_aborts_the_release_opens, nodes_of_the_release_get_no_long_work, seconds=120)

@@ -62,15 +62,25 @@ static const char *why_too_much(const struct node *node, size_t size, uint32_t a
 }
 
 /* The sum of the bounds of many calls is far too high: each counts the pages that it may have to
- * copy. The draft knows better, except for COPY, which shares pages. `more`: bytes that it
- * lacks. */
+ * copy. The draft knows better, except for what it does not hold. `more`: bytes that it lacks. */
 static struct kv_cost lower_growth(const struct node *node, struct kv_cost cost, uint64_t more)
 {
     const uint64_t known =
-        kv_draft_bytes(node->scripts.draft).keys + node->scripts.program.copied + more;
+        kv_draft_bytes(node->scripts.draft).keys + node->scripts.program.unheld + more;
 
     cost.grown = known < cost.grown ? known : cost.grown;
     return cost;
+}
+
+/* What the next call will cost the store, but not the draft. COPY shares pages. And the draft frees at
+ * once what it clears, but the store only after the entry. */
+static uint64_t unheld_by(const struct node *node, const struct kv_call *call,
+                          const struct kv_cost *cost)
+{
+    if (call->opcode != KV_CALL_CLEAR)
+        return call->opcode == KV_CALL_COPY ? cost->grown : 0;
+    const struct kv_draft_bytes bytes = kv_draft_bytes(node->scripts.draft);
+    return bytes.keys + bytes.pages;
 }
 
 struct kv_cost node_program_cost(const struct node *node)
@@ -294,7 +304,7 @@ void node_carry_out(struct node *node, const struct kv_call *call, struct buffer
             return;
         keep_call(program, call);
         program->cost = sum;
-        program->copied += call->opcode == KV_CALL_COPY ? cost.grown : 0;
+        program->unheld += unheld_by(node, call, &cost);
     }
     if (call->opcode == KV_CALL_FIND)
         find_keys(node, call, &hearing);

@@ -44,7 +44,7 @@ struct node_program {
     struct buffer calls;         /* its writes, encoded as the arguments of one call */
     uint32_t count, argument_count;
     struct kv_cost cost; /* the sum of their bounds */
-    uint64_t copied;     /* its part for COPY */
+    uint64_t unheld;     /* its part that the draft does not hold */
     struct script_budget budget;
     uint32_t database; /* that the script at hand has chosen */
     bool reads_only;   /* it ends if it writes */
