@@ -94,6 +94,11 @@ static bool set_forward(struct script_run *run)
     return script_want_end(run);
 }
 
+static bool set_store_bytes(struct script_run *run)
+{
+    return set_bytes(run, &run->plan.config.limits.store_bytes);
+}
+
 static bool set_uncommitted_bytes(struct script_run *run)
 {
     return set_bytes(run, &run->plan.config.limits.uncommitted_bytes);
@@ -165,6 +170,7 @@ script_command *script_find_setting(const char *word)
         { "reads", set_reads },
         { "forward", set_forward },
         { "long-work", set_long_work },
+        { "store-bytes", set_store_bytes },
         { "uncommitted-bytes", set_uncommitted_bytes },
         { "segment-bytes", set_segment_bytes },
         { "batch-bytes", set_batch_bytes },
