@@ -249,8 +249,13 @@ static enum input_state run_large(struct client *client, struct input_budget *bu
     return state;
 }
 
-/* `served`: the list for connections that are held after some requests in this turn. */
-static void run_client(struct client *client, struct input_budget *total, struct list_link *served)
+/* Connections that have to wait after some requests in this turn. They go behind those that have had
+ * none, or a pipeline would take all room that becomes free. */
+struct served {
+    struct list_link held, starved;
+};
+
+static void run_client(struct client *client, struct input_budget *total, struct served *served)
 {
     struct clients *clients = client->clients;
     uint32_t share = client_is_stream(client) ? STREAM_SHARE : 1;
@@ -276,15 +281,16 @@ static void run_client(struct client *client, struct input_budget *total, struct
     list_remove(&client->in_work);
     if (state == INPUT_HELD)
         clients->held_until_ns = clients->now_ns + HELD_NS;
-    struct list_link *held = requests > 0 ? served : &clients->held;
+    struct list_link *held = requests > 0 ? &served->held : &clients->held;
+    struct list_link *starved = requests > 0 ? &served->starved : &clients->starved;
     if (state == INPUT_GOES_ON)
         queue_work(client);
     else
-        list_append(state == INPUT_STARVES ? &clients->starved : held, &client->in_work);
+        list_append(state == INPUT_STARVES ? starved : held, &client->in_work);
 }
 
 static void run_handshakes(struct clients *clients, struct input_budget *total,
-                           struct list_link *served)
+                           struct served *served)
 {
     if (list_is_empty(&clients->shaking))
         return;
@@ -312,9 +318,11 @@ static bool may_offer_held(const struct clients *clients)
 static void run_clients(struct clients *clients)
 {
     struct input_budget total = { CLIENTS_TURN_BYTES, CLIENTS_TURN_REQUESTS };
-    struct list_link due, served;
+    struct list_link due;
+    struct served served;
     list_init(&due);
-    list_init(&served);
+    list_init(&served.held);
+    list_init(&served.starved);
     if (clients->memory_was_released)
         list_move(&clients->starved, &due);
     clients->memory_was_released = false;
@@ -329,7 +337,8 @@ static void run_clients(struct clients *clients)
         list_remove(&client->in_work);
         run_client(client, &total, &served);
     }
-    list_move(&served, &clients->held);
+    list_move(&served.held, &clients->held);
+    list_move(&served.starved, &clients->starved);
     list_move(&clients->runnable, &due); /* the rest is first in the next turn */
     list_move(&due, &clients->runnable);
 }

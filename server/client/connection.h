@@ -154,6 +154,7 @@ struct clients {
     bool memory_was_released; /* since `starved` was last tried */
     bool has_completed;       /* a request was completed since `held` was last tried */
     bool is_full;             /* the owner takes no more in this turn */
+    bool has_read_much;       /* the request at hand was a long read, and answered at once */
     uint64_t held_until_ns;   /* when `held` is tried in any case */
     uint32_t operator_count, frozen_count;
 

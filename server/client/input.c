@@ -131,6 +131,7 @@ static enum step hand_over(struct client *client, const struct request *request,
 
     switch (clients->owner.on_request(clients->owner.context, client, request)) {
     case CLIENT_ANSWERED:
+        clients->has_read_much = cost >= CLIENT_READS_AT_ONCE_BYTES / 2;
         break;
     case CLIENT_PENDING:
         count_pending(client, request, cost);
@@ -417,6 +418,9 @@ static enum step parse_all(struct client *client, const uint8_t *bytes, size_t s
             step = parse_one(client, bytes + *used, size - *used, &step_used);
         *used += step_used;
         budget->requests -= step == STEP_DONE;
+        if (client->clients->has_read_much) /* no reserved room stops the next one */
+            budget->requests = 0;
+        client->clients->has_read_much = false;
         if (step == STEP_DONE)
             client->users_known = USERS_NOT_ASKED;
     }

@@ -1,6 +1,8 @@
 #!/usr/bin/env python3
 """Commands on much data are slow, and disturb nobody."""
 
+import re
+
 from cluster import Cluster, check, eventually, run
 from long_work import SECONDS, at_scale
 from resp import Resp, encode
@@ -66,6 +68,28 @@ def large_sets_are_read_and_united(build):
     at_scale(build, work, full=2_000_000, short=20_000)
 
 
+def a_pipeline_of_long_reads_lets_others_in(build):
+    def reads(client):
+        return int(re.search(rb"\breads (\d+)", client.raw()).group(1))
+
+    with Cluster(build, 1) as cluster:
+        node = cluster.start()
+        with Resp(node.client_port) as searcher, Resp(node.client_port) as other:
+            searcher.value("RPUSH", "q", *[b"x" * 4000] * 2200)
+            for before in "PING", "RAFTKV.FREEZE":
+                searcher.value(before, "q")
+                other.send(encode(["RAFTKV.STATUS"]))
+                first = reads(other)
+                node.pause()  # so it finds all requests at once
+                searcher.send(encode(["LPOS", "q", "y"]) * 100)
+                other.send(encode(["GET", "k"]) + encode(["RAFTKV.STATUS"]))
+                node.resume()
+                other.raw()
+                count = reads(other) - first
+                check(count < 20, f"after {before}, a short read waits for few long ones: {count}")
+                check({searcher.raw() for _ in range(100)} == {b"$-1\r\n"}, "all are answered")
+
+
 def a_start_need_not_repeat_much_work(build):
     with Cluster(build, 1, None, {"SnapshotLogBytes": 2 << 20}) as cluster:
         node = cluster.start()
@@ -80,4 +104,4 @@ def a_start_need_not_repeat_much_work(build):
 
 
 run(keys_are_found_among_any_number, a_long_list_is_searched_and_read, large_sets_are_read_and_united,
-    a_start_need_not_repeat_much_work, seconds=SECONDS)
+    a_pipeline_of_long_reads_lets_others_in, a_start_need_not_repeat_much_work, seconds=SECONDS)
