@@ -15,6 +15,7 @@
 
 #define QUOTED_BYTES_MAX (1u << 20)
 #define TEXTS_A_COUNT 16u
+#define MOVES_A_COUNT 64
 #define NS_PER_SECOND 1e9
 
 static const char library_key[] = "library", globals_key[] = "globals";
@@ -128,6 +129,67 @@ static int safe_sort(lua_State *lua)
     lua_pushvalue(lua, lua_upvalueindex(1));
     lua_insert(lua, 1);
     lua_call(lua, 2, 0);
+    return 0;
+}
+
+/* Lua's own insert, remove and foreachi cannot be interrupted. And a table of a few values may have a
+ * length of a billion, or be given a position that far before its first one. */
+static int length_of_first(lua_State *lua)
+{
+    luaL_checktype(lua, 1, LUA_TTABLE);
+    return (int)lua_objlen(lua, 1);
+}
+
+static void move_value(lua_State *lua, int from, int to)
+{
+    if (to % MOVES_A_COUNT == 0)
+        script_count(lua, MOVES_A_COUNT);
+    lua_rawgeti(lua, 1, from);
+    lua_rawseti(lua, 1, to);
+}
+
+static int safe_insert(lua_State *lua)
+{
+    const int end = (int)((unsigned)length_of_first(lua) + 1), count = lua_gettop(lua);
+
+    if (count != 2 && count != 3)
+        return luaL_error(lua, "wrong number of arguments to 'insert'");
+    const int place = count == 2 ? end : luaL_checkint(lua, 2);
+    for (int i = end; i > place; i--)
+        move_value(lua, i - 1, i);
+    lua_rawseti(lua, 1, place);
+    return 0;
+}
+
+static int safe_remove(lua_State *lua)
+{
+    const int last = length_of_first(lua), place = luaL_optint(lua, 2, last);
+
+    if (place < 1 || place > last)
+        return 0;
+    lua_rawgeti(lua, 1, place);
+    for (int i = place; i < last; i++)
+        move_value(lua, i + 1, i);
+    lua_pushnil(lua);
+    lua_rawseti(lua, 1, last);
+    return 1;
+}
+
+static int safe_foreachi(lua_State *lua)
+{
+    const int last = length_of_first(lua);
+
+    luaL_checktype(lua, 2, LUA_TFUNCTION);
+    for (int i = 0; i < last; i++) {
+        script_count(lua, 1);
+        lua_pushvalue(lua, 2);
+        lua_pushinteger(lua, i + 1);
+        lua_rawgeti(lua, 1, i + 1);
+        lua_call(lua, 2, 1);
+        if (!lua_isnil(lua, -1))
+            return 1;
+        lua_pop(lua, 1);
+    }
     return 0;
 }
 
@@ -312,6 +374,13 @@ static const luaL_Reg string_functions[] = {
     { "reverse", safe_reverse }, { NULL, NULL },
 };
 
+static const luaL_Reg table_functions[] = {
+    { "insert", safe_insert },
+    { "remove", safe_remove },
+    { "foreachi", safe_foreachi },
+    { NULL, NULL },
+};
+
 static void open_lua(lua_State *lua)
 {
     static const luaL_Reg libraries[] = {
@@ -364,6 +433,7 @@ static void change_string(lua_State *lua)
 static void change_table(lua_State *lua)
 {
     lua_getglobal(lua, LUA_TABLIBNAME);
+    set_functions(lua, table_functions);
     lua_getfield(lua, -1, "sort");
     if (luaL_loadstring(lua, "return function(a, b) return a < b end") != 0)
         lua_error(lua);

@@ -197,6 +197,16 @@ static const struct {
     { "return {math.random(100) == math.random(100), math.random(3, 3)}", "[null 3]" },
     { "math.randomseed(7) return {tostring(math.random()), math.random(1e6), math.random(-5, 5)}",
       "[\"0.26644419658298\" 682036 -3]" },
+    { "local t = {} table.insert(t, 2) table.insert(t, 1, 1) table.insert(t, 3, 3) return t",
+      "[1 2 3]" },
+    { "local t = {1, 2} table.insert(t, 5, 9) table.insert(t, 0, 8) return {t[0], t[3], t[5]}",
+      "[8 2 9]" },
+    { "return {pcall(table.insert, {}, 1, 2, 3)}",
+      "[null \"wrong number of arguments to 'insert'\"]" },
+    { "local t = {1, 2, 3, 4} return {table.remove(t), table.remove(t, 1), t, "
+      "select('#', table.remove(t, 3)), select('#', table.remove({}))}",
+      "[4 1 [2 3] 0 0]" },
+    { "return table.foreachi({4, 5, 6}, function(i, v) return v == 5 and i or nil end)", "2" },
     { "local t = {3, 1, 2} table.sort(t) return t", "[1 2 3]" },
     { "local t = {3, 1, 2} table.sort(t, function(a, b) return a > b end) return t", "[3 2 1]" },
     { "return ('ab'):rep(3) .. ('x'):upper()", "\"abababX\"" },
@@ -248,6 +258,11 @@ static const char deep[] =
     "local t = {1} for i = 1, 40 do t = {t, t} end for i = 1, 1000 do t = {t} end "
     "cjson.encode_max_depth(3000) return cjson.encode(t)";
 
+/* The length of this table is 2^29. */
+#define HOLLOW \
+    "local t = {} for i = 1, 33 do t[-i] = 1 end for i = 0, 29 do t[2 ^ i] = 1 end " \
+    "if #t < 2 ^ 29 then return end "
+
 /* Each would go on for ever, or take all memory. */
 static const char *const endless[] = {
     "while true do end",
@@ -271,6 +286,10 @@ static const char *const endless[] = {
     "return cmsgpack.unpack(('\\145'):rep(4e6))",
     "return struct.pack(('x'):rep(25e6))",
     "local t = {} for i = 1, 3e5 do t[i] = i end while 1 do table.insert(t, 1, 0) t[#t] = 1 end",
+    "table.insert({}, -2e9, 1)",
+    (HOLLOW "table.insert(t, 1, 1)"),
+    (HOLLOW "table.remove(t, 1)"),
+    (HOLLOW "table.foreachi(t, math.randomseed)"),
     "local t = {} for i = 1, 1e5 do t[i] = i end while true do table.sort(t) end",
     "local s = ('1'):rep(4e6) while true do s = s + 0 == 1 and s or s end",
     "local function f() return f() end f()",
