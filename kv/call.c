@@ -871,7 +871,7 @@ static bool may_answer(const struct kv *kv, const struct opcode *opcode, const s
         return !told_is_counted(store) || told_fits(store, job, 1);
     const uint64_t size = cost_of_answer(kv, job);
     if (size > told_room(store)) /* to find that out may have taken a walk */
-        work_count(kv, job, told_room(store));
+        work_count(kv, job, size < store->limits.answer_max ? size : store->limits.answer_max);
     return told_fits(store, job, size);
 }
 

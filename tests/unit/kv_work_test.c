@@ -318,6 +318,21 @@ START_TEST(the_reads_of_an_entry_share_their_bound)
 }
 END_TEST
 
+/* The walk that measures an answer is as long however little room is left for it. */
+START_TEST(a_refused_read_counts_as_work)
+{
+    struct heard heard = { 0 };
+
+    fill_all();
+    set_limits(true, ANSWER_MAX);
+    const struct kv_call all = repeat(SAID(XRANGE, "x @0 @99999", { -1 }), 10);
+    kv->store->told = ANSWER_MAX;
+    kv_call(kv, &all, &(struct kv_listener){ hear, &heard });
+    ck_assert(is_refusal(&heard.last, KV_BOUND_ANSWER));
+    ck_assert_uint_ge(kv->store->read_work, 10 * ANSWER_MAX);
+}
+END_TEST
+
 /* Nodes differ in their limits, and in whether they tell an answer at all. */
 START_TEST(a_change_has_its_effect_whatever_its_answer_is)
 {
@@ -345,6 +360,7 @@ int main(void)
     tcase_add_test(tc, a_long_answer_is_refused_as_a_whole);
     tcase_add_test(tc, the_reads_of_a_transaction_share_one_answer);
     tcase_add_test(tc, the_reads_of_an_entry_share_their_bound);
+    tcase_add_test(tc, a_refused_read_counts_as_work);
     tcase_add_test(tc, a_change_has_its_effect_whatever_its_answer_is);
 
     Suite *suite = suite_create("kv_work");
