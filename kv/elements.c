@@ -128,6 +128,7 @@ void job_store_result(struct kv *kv, const struct job *job, job_combine *combine
 void job_tell_result(const struct kv *kv, const struct job *job, job_combine *combine,
                      void (*tell)(const struct job *job, const struct collection *result))
 {
+    const uint64_t pages_bytes = kv->items.pages->memory.bytes;
     struct collection result;
 
     if (!combine(kv, job, 0, &result))
@@ -135,6 +136,7 @@ void job_tell_result(const struct kv *kv, const struct job *job, job_combine *co
     tell(job, &result);
     const struct collection_value value = collection_value(&result);
     collection_drop(kv->items.pages, &value);
+    pages_shrink_to(kv->items.pages, pages_bytes);
 }
 
 /* -- Adding and removing ----------------------------------------------------------------------- */

@@ -333,6 +333,19 @@ START_TEST(a_refused_read_counts_as_work)
 }
 END_TEST
 
+/* Nothing else frees them during a long script. */
+START_TEST(the_results_of_reads_do_not_pile_up)
+{
+    fill();
+    const struct kv_call unite = make(SAID(SCOMBINE, "s", { KV_SETS_UNITE }));
+    const uint64_t bytes = counting.bytes;
+
+    for (int i = 0; i < 20; i++)
+        kv_ask(kv, &unite, 0, &(struct kv_listener){ hear, &(struct heard){ 0 } });
+    ck_assert_uint_lt(counting.bytes, bytes + LONG_SIZE);
+}
+END_TEST
+
 /* Nodes differ in their limits, and in whether they tell an answer at all. */
 START_TEST(a_change_has_its_effect_whatever_its_answer_is)
 {
@@ -361,6 +374,7 @@ int main(void)
     tcase_add_test(tc, the_reads_of_a_transaction_share_one_answer);
     tcase_add_test(tc, the_reads_of_an_entry_share_their_bound);
     tcase_add_test(tc, a_refused_read_counts_as_work);
+    tcase_add_test(tc, the_results_of_reads_do_not_pile_up);
     tcase_add_test(tc, a_change_has_its_effect_whatever_its_answer_is);
 
     Suite *suite = suite_create("kv_work");
