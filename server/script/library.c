@@ -116,23 +116,25 @@ static int safe_reverse(lua_State *lua)
     return change_bytes(lua, same, true);
 }
 
-/* Compares with a Lua function, so that the comparisons are counted. Upvalues: Lua's own sort, and
- * the comparison function. */
-static int safe_sort(lua_State *lua)
+/* For sort, foreach and foreachi, which call their second argument any number of times. Those calls
+ * are counted only if it is a function in Lua, so a function in C gets one around it. Upvalues: Lua's
+ * own function; one that makes such a wrapper; and what stands for a missing argument. */
+static int safe_walk(lua_State *lua)
 {
     luaL_checktype(lua, 1, LUA_TTABLE);
     lua_settop(lua, 2);
     if (lua_isnil(lua, 2)) {
-        lua_pushvalue(lua, lua_upvalueindex(2));
+        lua_pushvalue(lua, lua_upvalueindex(3));
         lua_replace(lua, 2);
+    } else if (lua_iscfunction(lua, 2)) {
+        lua_pushvalue(lua, lua_upvalueindex(2));
+        lua_insert(lua, 2);
+        lua_call(lua, 1, 1);
     }
-    lua_pushvalue(lua, lua_upvalueindex(1));
-    lua_insert(lua, 1);
-    lua_call(lua, 2, 0);
-    return 0;
+    return lua_tocfunction(lua, lua_upvalueindex(1))(lua);
 }
 
-/* Lua's own insert, remove and foreachi cannot be interrupted. And a table of a few values may have a
+/* Lua's own insert and remove cannot be interrupted. And a table of a few values may have a
  * length of a billion, or be given a position that far before its first one. */
 static int length_of_first(lua_State *lua)
 {
@@ -173,24 +175,6 @@ static int safe_remove(lua_State *lua)
     lua_pushnil(lua);
     lua_rawseti(lua, 1, last);
     return 1;
-}
-
-static int safe_foreachi(lua_State *lua)
-{
-    const int last = length_of_first(lua);
-
-    luaL_checktype(lua, 2, LUA_TFUNCTION);
-    for (int i = 0; i < last; i++) {
-        script_count(lua, 1);
-        lua_pushvalue(lua, 2);
-        lua_pushinteger(lua, i + 1);
-        lua_rawgeti(lua, 1, i + 1);
-        lua_call(lua, 2, 1);
-        if (!lua_isnil(lua, -1))
-            return 1;
-        lua_pop(lua, 1);
-    }
-    return 0;
 }
 
 /* The generator of lrand48(), as in Redis: so a seed gives the same numbers here and there. */
@@ -377,7 +361,6 @@ static const luaL_Reg string_functions[] = {
 static const luaL_Reg table_functions[] = {
     { "insert", safe_insert },
     { "remove", safe_remove },
-    { "foreachi", safe_foreachi },
     { NULL, NULL },
 };
 
@@ -430,16 +413,28 @@ static void change_string(lua_State *lua)
     lua_pop(lua, 2);
 }
 
+/* `missing`: the source of what stands for a missing argument. */
+static void change_walk(lua_State *lua, const char *name, const char *missing)
+{
+    const char *const sources[] = { "local f = ... return function(a, b) return f(a, b) end",
+                                    missing };
+
+    lua_getfield(lua, -1, name);
+    for (int i = 0; i < 2; i++)
+        if (luaL_loadstring(lua, sources[i]) != 0)
+            lua_error(lua);
+    lua_call(lua, 0, 1);
+    lua_pushcclosure(lua, safe_walk, 3);
+    lua_setfield(lua, -2, name);
+}
+
 static void change_table(lua_State *lua)
 {
     lua_getglobal(lua, LUA_TABLIBNAME);
     set_functions(lua, table_functions);
-    lua_getfield(lua, -1, "sort");
-    if (luaL_loadstring(lua, "return function(a, b) return a < b end") != 0)
-        lua_error(lua);
-    lua_call(lua, 0, 1);
-    lua_pushcclosure(lua, safe_sort, 2);
-    lua_setfield(lua, -2, "sort");
+    change_walk(lua, "sort", "return function(a, b) return a < b end");
+    change_walk(lua, "foreach", "return nil");
+    change_walk(lua, "foreachi", "return nil");
     lua_pop(lua, 1);
 }
 
