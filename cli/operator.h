@@ -1,4 +1,4 @@
-/* Sends an operator's request to the leader: one line each way (docs/protocol.md). */
+/* Sends an operator's request to the leader: one line each way (docs/text-protocol.md). */
 #pragma once
 
 #include "cli/cli.h"

@@ -1,4 +1,4 @@
-/* The users of the cluster (docs/users.md). Names and rules are checked here, as a node does. Of a
+/* The users of the cluster (docs/acl.md). Names and rules are checked here, as a node does. Of a
  * password, only the hash is sent. */
 #include <errno.h>
 #include <inttypes.h>

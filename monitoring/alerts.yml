@@ -1,4 +1,4 @@
-# Alerts for Prometheus: add this file to rule_files. docs/metrics.md explains the metrics, and docs/raftkv.md each
+# Alerts for Prometheus: add this file to rule_files. docs/metrics.md explains the metrics, and docs/troubleshooting.md each
 # `trouble`.
 groups:
   - name: raftkv

@@ -83,11 +83,15 @@ class Configuration(unittest.TestCase):
         self.assertEqual((now, later), (live, fixed))
 
 
+def status_rows():
+    return rows(read("docs/status.md") + read("docs/status-load.md"))
+
+
 class Status(unittest.TestCase):
     def test_names(self):
         source = read("server/node/report/status.c")
         found = re.findall(r'put_\w+\(to, "(\w+)"', source)
-        told = [name for cells in rows(read("docs/status.md")) for name in codes(cells[0])]
+        told = [name for cells in status_rows() for name in codes(cells[0])]
         self.assertEqual(sorted(set(found)), sorted(told))
 
 
@@ -96,21 +100,21 @@ class Metrics(unittest.TestCase):
         """What they mean, tests/system/admin_test.py compares."""
         found = re.findall(r'"(raftkv_\w+)', read("server/node/report/metrics.c"))
         told = [cells[0] for cells in rows(read("docs/metrics.md"))]
-        told += [cells[1] for cells in rows(read("docs/status.md"))]
+        told += [cells[1] for cells in status_rows()]
         self.assertEqual(set(found), set(re.findall(r"`(raftkv_\w+)", " ".join(told))))
 
 
 class Protocol(unittest.TestCase):
     def test_codes_of_errors(self):
         found = re.findall(r'"(ERR_\w+)"', read("server/client/text.c"))
-        told = [codes(cells[0])[0].split()[0] for cells in rows(section("docs/protocol.md", "Errors"))
+        told = [codes(cells[0])[0].split()[0] for cells in rows(section("docs/text-protocol.md", "Errors"))
                 if codes(cells[0])]
         self.assertEqual(sorted(found), sorted(told))
 
     def test_requests(self):
         sources = read("server/client/text.c") + read("server/client/text_operator.c")
         forms = set(re.findall(r'"expected: (\w+(?: \w+)?(?: [<\[][^",]*)?)[",]', sources))
-        page = read("docs/protocol.md")
+        page = read("docs/text-protocol.md")
         self.assertGreater(len(forms), 10)
         self.assertEqual([form for form in sorted(forms) if f"| `{form}`" not in page], [])
 
@@ -120,7 +124,7 @@ class Clients(unittest.TestCase):
         source = read("server/client/redis/commands.c")
         found = re.findall(r'^    \{ "([a-z0-9._]+)",.*?\s"([\w-]+)",\s+"\d[\d.]+",', source, re.M | re.S)
         self.assertEqual(len(found), len(re.findall(r'^    \{ "', source, re.M)))
-        told = [(name, cells[0]) for cells in rows(section("docs/clients.md", "Commands"))
+        told = [(name, cells[0]) for cells in rows(read("docs/redis/commands.md"))
                 for name in codes(cells[1]) if name.isupper() and len(cells) == 2 and cells[0].islower()]
         self.assertEqual(sorted((name.upper(), group) for name, group in found), sorted(told))
 
@@ -131,7 +135,7 @@ class CommandLine(unittest.TestCase):
                                 ("server-spawner", "spawner/arguments.c")):
             with self.subTest(program=program):
                 found = re.findall(r'^    "  (--[\w-]+)', read(source), re.M)
-                usage = section("docs/command-line.md", f"`{program}`").split("```")[1]
+                usage = section("docs/server.md", f"`{program}`").split("```")[1]
                 self.assertEqual(sorted(found), sorted(re.findall(r"--[\w-]+", usage)))
 
 
@@ -141,11 +145,11 @@ class Tool(unittest.TestCase):
     def test_commands(self):
         found = re.findall(r'^    \{ "([\w ]+)",\s+"([^"]*)",\s+GROUP_', read("cli/command.c"), re.M)
         self.assertGreater(len(found), 0)
-        told = [code for cells in rows(section("docs/raftkv.md", "Commands")) for code in codes(cells[0])]
+        told = [code for cells in rows(section("docs/cli.md", "Commands")) for code in codes(cells[0])]
         self.assertEqual(sorted(f"{name} {arguments}".strip() for name, arguments in found), sorted(told))
 
     def test_troubles(self):
-        told = [codes(cells[0])[0] for cells in rows(section("docs/raftkv.md", "Troubles")) if codes(cells[0])]
+        told = [codes(cells[0])[0] for cells in rows(read("docs/troubleshooting.md")) if codes(cells[0])]
         self.assertEqual(sorted({name for _, name, *_ in troubles()}), sorted(told))
 
     def test_each_reason_has_words(self):
@@ -196,7 +200,7 @@ class Scenarios(unittest.TestCase):
 
 
 def pages():
-    return [path.relative_to(ROOT) for pattern in ("*.md", "docs/*.md", "tests/**/*.md")
+    return [path.relative_to(ROOT) for pattern in ("*.md", "docs/**/*.md", "tests/**/*.md")
             for path in sorted(ROOT.glob(pattern)) if "node_modules" not in path.parts]
 
 

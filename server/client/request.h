@@ -67,7 +67,7 @@ struct request {
     const char *name; /* letters, digits, '.', '_', '-'; the first no '.' or '-'; borrowed */
 };
 
-/* The error codes of protocol.md. Nodes send the numbers of this enum and the next one to each
+/* The error codes of text-protocol.md. Nodes send the numbers of this enum and the next one to each
  * other (relay.h): add new ones at the end. */
 enum reply_error {
     REPLY_REDIRECT,

@@ -65,7 +65,7 @@ int node_check_files(struct os *os, const struct config *config, struct error *e
 int node_check_certificate(struct os *os, const struct config *config, const char *host,
                            struct error *error);
 
-/* -- Users (docs/users.md), checked as a node does --------------------------------------------- */
+/* -- Users (docs/acl.md), checked as a node does ----------------------------------------------- */
 
 #define NODE_RULE_MAX 16384u /* bytes of a rule */
 

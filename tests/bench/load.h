@@ -60,7 +60,7 @@ enum load_failure {
     LOAD_FAILURE_COUNT
 };
 
-/* "ERR_REDIRECT" and so on: for the codes of protocol.md, their words. */
+/* "ERR_REDIRECT" and so on: for the codes of text-protocol.md, their words. */
 extern const char *const load_failure_names[LOAD_FAILURE_COUNT];
 
 struct load_result { /* of the measured time, except where it says something else */

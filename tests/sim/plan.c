@@ -299,7 +299,7 @@ static void draw_reads(struct plan *plan, struct random *random)
 }
 
 /* A link carries in a heartbeat's time what may be under way to a follower, and the largest entry:
- * heartbeats queue behind them (docs/operating.md). */
+ * heartbeats queue behind them (docs/slowness.md). */
 static void fit_windows(struct plan *plan)
 {
     struct config_limits *limits = &plan->config.limits;
@@ -499,7 +499,7 @@ static bool is_slow(const struct plan *plan)
 }
 
 /* A segment that is not ready in time is made while the node waits: three flushes, in which a leader is silent.
- * So the log must grow by less than a segment meanwhile (docs/operating.md). */
+ * So the log must grow by less than a segment meanwhile (docs/slowness.md). */
 static void fit_slow_disks(struct plan *plan)
 {
     struct workload *workload = &plan->workload;

@@ -160,7 +160,7 @@ def check_with_promtool(text):
 
 def the_manual_says_what_they_are(text):
     """The help of each metric stands in its row, the first one if it has many."""
-    pages = [(DOCS / name).read_text().replace("`", "") for name in ("status.md", "metrics.md")]
+    pages = [(DOCS / name).read_text().replace("`", "") for name in ("status.md", "status-load.md", "metrics.md")]
     for name, said in re.findall(r"^# HELP (\S+) (?:1 )?(.*)\.$", text, re.M):
         row = re.search(rf"^\|.*\b{name}\b.*", "\n".join(pages), re.M)
         check(row and said.lower() in row[0].lower(), f"the row of {name} has '{said}': {row}")

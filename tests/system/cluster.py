@@ -351,7 +351,7 @@ def _bytes(text):
 
 APPLIED, REFUSED, UNKNOWN = "applied", "refused", "unknown"
 
-# What protocol.md's third column says, for requests whose answer is not their result.
+# What text-protocol.md's third column says, for requests whose answer is not their result.
 _SURELY_NOT = {"ERR_REDIRECT", "ERR_UNAVAILABLE", "ERR_BUSY", "ERR_NO_SPACE", "ERR_TOO_LARGE",
                "ERR_CMD_ERR"}
 _TRY_AGAIN = {"ERR_REDIRECT", "ERR_UNAVAILABLE", "ERR_BUSY"}

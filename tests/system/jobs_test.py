@@ -171,7 +171,7 @@ def an_idle_celery_worker_outlasts_its_cluster(build):
                            PYTHONDONTWRITEBYTECODE="1")
         worker = stack.enter_context(subprocess.Popen(
             [DEBIAN_PYTHON, "-m", "celery", "-A", "jobs", "worker", "-P", "threads", "-l", "WARNING",
-             "--without-heartbeat", "--without-gossip", "--without-mingle"],  # see docs/clients.md
+             "--without-heartbeat", "--without-gossip", "--without-mingle"],  # see docs/redis/connecting.md
             cwd=CLIENTS, env=environment, stdout=stack.enter_context(log.open("ab")), stderr=subprocess.STDOUT))
         stack.callback(worker.kill)
 

@@ -1,6 +1,6 @@
 #!/usr/bin/env python3
-"""The commands of docs/operating.md, typed as they stand there: those of each section into a fresh
-cluster of the three machines that the page speaks of, which its section "Begin" has made. And those
+"""The commands of the PAGES for operators, typed as they stand there: those of each section into a
+fresh cluster of the three machines that they speak of, which the section "Begin" has made. And those
 of the README, on nodes such as `./dev run` starts.
 
 A machine is a folder here, with an /etc and a /var of its own, and a port stands for one that is
@@ -19,6 +19,7 @@ import tempfile
 from cluster import HOST, Connection, check, eventually, free_ports, patience, run
 
 ROOT = pathlib.Path(__file__).parents[2]
+PAGES = "operating.md", "upgrading.md", "recovery.md"
 MACHINES = range(4)  # db3 is the new one
 NEW_ADDRESS = "192.0.2.1", "127.0.0.2"
 
@@ -82,9 +83,9 @@ GOES_ON = {"Keep the newer data instead": "Restore"}
 
 def sections():
     """{heading: its commands}"""
-    page = (ROOT / "docs" / "operating.md").read_text()
+    pages = "".join((ROOT / "docs" / name).read_text() for name in PAGES)
     found = {}
-    for part in page.split("\n## ")[1:]:
+    for part in pages.split("\n## ")[1:]:
         heading, _, text = part.partition("\n")
         found[heading] = "".join(re.findall(r"^```sh\n(.*?)^```$", text, re.M | re.S))
     return {heading: commands for heading, commands in found.items() if commands}
@@ -234,6 +235,6 @@ def the_readme_answers_as_it_says(build):
 # ------------------------------------------------------------------------------------------------
 
 unknown = {*BEFORE, *VOTERS, *VALUES} - set(sections())
-check(not unknown, f"docs/operating.md has these sections: {unknown}")
+check(not unknown, f"the manual has these sections: {unknown}")
 run(*(section_test(*section) for section in sections().items()), the_readme_answers_as_it_says,
     seconds=200)

@@ -1,7 +1,7 @@
 #!/usr/bin/env python3
 """The same commands, drawn by chance, to a real Redis and to raftkv: the same answers, byte for byte.
 
-What may differ stands in `same()`, and in docs/clients.md.
+What may differ stands in `same()`, and in docs/redis/differences.md.
 
 RAFTKV_TEST_KEY chooses the commands, RAFTKV_COMMANDS how many."""
 
@@ -369,7 +369,7 @@ class Draw:
 
 
 def same(command, ours, theirs):
-    """Whether an answer is Redis's, but for what docs/clients.md lists."""
+    """Whether an answer is Redis's, but for what docs/redis/differences.md lists."""
     if b"NOGROUP " in ours:  # Redis names it
         ours, theirs = (re.sub(rb"(\$\d+\r\n|-)NOGROUP [^\r]*", b"+NOGROUP", answer) for answer in (ours, theirs))
     if ours == theirs:

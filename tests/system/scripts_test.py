@@ -329,8 +329,8 @@ def scripts_do_much_with_one_call(build):
 
 
 def a_write_with_an_id_counts_once(build):
-    """As docs/clients.md shows it. The first answer is lost with its node."""
-    page = (pathlib.Path(__file__).parents[2] / "docs" / "clients.md").read_text(encoding="utf-8")
+    """As docs/redis/failover.md shows it. The first answer is lost with its node."""
+    page = (pathlib.Path(__file__).parents[2] / "docs" / "redis" / "failover.md").read_text(encoding="utf-8")
     typed, shown = re.search(r"^\$ redis-cli (eval .*request:.*)\n(.*)$", page, re.M).groups()
     words = shlex.split(typed)
     with Cluster(build, 3) as cluster:

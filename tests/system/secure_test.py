@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""A running cluster is closed by docs/security.md, as it stands there: what `raftkv secure` says is done, and no client
+"""A running cluster is closed by docs/tls.md, as it stands there: what `raftkv secure` says is done, and no client
 that is connected meanwhile loses a request."""
 
 import contextlib
@@ -13,7 +13,7 @@ import subprocess
 from cluster import CALM, Cluster, Settings, check, eventually, patience, run
 from libraries import CLIENTS, has_npm, python_with_redis
 
-USERS = CLIENTS.parent.parent / "docs" / "users.md"
+USERS = CLIENTS.parent.parent / "docs" / "acl.md"
 
 
 def call(cluster, *words, **more):
@@ -135,7 +135,7 @@ def renew(cluster):
 
 
 def clients_of_redis_know_the_nodes(build):
-    """With the options of docs/security.md; each is left out where it is not installed."""
+    """With the options of docs/tls.md; each is left out where it is not installed."""
     with Cluster(build, 3, CALM) as cluster:
         lines = re.search(r"after the first {\n((?: {5}\".*\n)+)", raftkv(cluster, "secure", "init"))[1]
         text = cluster.config.read_text().replace("{", '{ "ClientTls": "require",\n' + lines, 1)

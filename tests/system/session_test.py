@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""The session in docs/protocol.md, word for word, through netcat; and the other ways to type it."""
+"""The session in docs/text-protocol.md, word for word, through netcat; and the other ways to type it."""
 
 import pathlib
 import re
@@ -14,7 +14,7 @@ WITH_VALUE = ("set", "cas")
 def read_session():
     """Its exchanges with the leader, up to `members`: (what is typed, what is answered), both as lists
     of lines."""
-    page = (pathlib.Path(__file__).parents[2] / "docs" / "protocol.md").read_text(encoding="utf-8")
+    page = (pathlib.Path(__file__).parents[2] / "docs" / "text-protocol.md").read_text(encoding="utf-8")
     lines = re.search(r"\$ nc localhost 9000\n(.*?)^members$", page, re.M | re.S)[1].splitlines()
     exchanges = []
     while lines:

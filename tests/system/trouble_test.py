@@ -1,6 +1,6 @@
 #!/usr/bin/env python3
 """`server-spawner --trouble`: the leader is killed, restarted, paused and cut off, and clients see pauses; and the
-program in docs/trouble.md, as it stands there."""
+program in docs/fault-injection.md, as it stands there."""
 
 import os
 import pathlib
@@ -12,7 +12,7 @@ from cluster import Cluster, Workers, check, eventually, launch, patience, proce
 from libraries import python_with_redis
 from resp import Resp
 
-PAGE = pathlib.Path(__file__).parents[2] / "docs" / "trouble.md"
+PAGE = pathlib.Path(__file__).parents[2] / "docs" / "fault-injection.md"
 # Their first troubles come soon, and are these.
 SHORT_KINDS = 14446, ["is cut off from the other nodes", "is paused", "hands the leadership over and restarts", "is killed"]
 FIRST_A_PAUSE = 58

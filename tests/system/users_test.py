@@ -539,7 +539,7 @@ def raftkv_manages_them(build):
 
 
 def the_users_of_the_manual_may_what_their_clients_need(build):
-    manual = (pathlib.Path(__file__).resolve().parents[2] / "docs" / "users.md").read_text()
+    manual = (pathlib.Path(__file__).resolve().parents[2] / "docs" / "acl.md").read_text()
     with Cluster(build, 3) as cluster:
         begin(cluster)
         leader, follower = cluster.leader(), cluster.followers()[0]

@@ -5,7 +5,7 @@
  * the last reply has come. A connection is two queues: bytes that the network has not taken yet, and
  * requests whose reply has not come. Replies must match the second, one by one, from its front: that is
  * S24. What is a reply at all is text_reply.c's affair; what it means for the request is the table
- * `meanings`, which is the third column of protocol.md.
+ * `meanings`, which is the third column of text-protocol.md.
  *
  * What is certain when a connection is lost: a request of which not all bytes were handed over cannot
  * have been carried out (OUTCOME_REFUSED: the oracle will see if it was); of all others that have no
@@ -655,7 +655,7 @@ static bool submit(void *context, int client_number, int node, const struct op *
 #define DELETES (1u << OP_DELETE)
 #define ALL (READS | SETS | CASES | DELETES)
 
-/* Which replies a request may have, and what they say about its effect: protocol.md's tables. What is
+/* Which replies a request may have, and what they say about its effect: text-protocol.md's tables. What is
  * missing here is no answer to a request that is well-formed. */
 static const struct meaning {
     unsigned asked; /* bits: enum op_type */

@@ -13,7 +13,7 @@
  *     end. Then it has been seen itself, at the first such place: `seen` is the latest place of all
  *     answers so far, and no operation that is asked later may be answered from before it (S16).
  *   - Operations of one connection take effect in the order in which they were asked: a read sees the writes
- *     before it, and none behind it (docs/protocol.md). Answers come in that order, so each connection has a floor: the
+ *     before it, and none behind it (docs/text-protocol.md). Answers come in that order, so each connection has a floor: the
  *     earliest place at which all that it was told can have been true. Reads are true there or later, writes
  *     take effect later (S16).
  *   - An operation that was refused is never in the ledger, before or after the refusal; a command that

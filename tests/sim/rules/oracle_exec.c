@@ -6,7 +6,7 @@
  * Which versions a WATCH has seen, nobody says: those of some moment between its question and its answer. So EXEC may
  * do what it was asked if at one such moment all watched keys had the versions that they have where it takes effect,
  * and must not do anything if there was none. It may do nothing only if one of them had another version at such a
- * moment. A script says itself what it compares. All absent keys are alike: that a key was created and deleted meanwhile is not seen (docs/clients.md). */
+ * moment. A script says itself what it compares. All absent keys are alike: that a key was created and deleted meanwhile is not seen (docs/redis/differences.md). */
 #include <assert.h>
 #include <string.h>
 

@@ -18,7 +18,7 @@
 #define NS_PER_MS_MIN UINT64_C(500000)
 /* A stall may end this long before the node finds out: between two of its turns. */
 #define TURN_NS UINT64_C(500000000)
-/* Of the values in a script's answer: then the log may lack it (docs/clients.md). */
+/* Of the values in a script's answer: then the log may lack it (docs/redis/failover.md). */
 #define LONG_ANSWER (63u << 10)
 
 void unknown_on_step(struct oracle *oracle, int slot, const struct raft *raft,
