@@ -128,6 +128,13 @@ class Clients(unittest.TestCase):
                 for name in codes(cells[1]) if name.isupper() and len(cells) == 2 and cells[0].islower()]
         self.assertEqual(sorted((name.upper(), group) for name, group in found), sorted(told))
 
+    def test_summaries_stand_alone(self):
+        """COMMAND DOCS shows one at a time: it begins with a verb, and leans on no neighbour."""
+        source = read("server/client/redis/commands.c")
+        found = re.findall(r'^    \{ "([a-z0-9._]+)",.*?\s"\d[\d.]+",\s+"([^"]*)"', source, re.M | re.S)
+        self.assertEqual(len(found), len(re.findall(r'^    \{ "', source, re.M)))
+        self.assertEqual([row for row in found if re.match(r"[^a-z]|(the|this|what) |\w+ them\b", row[1])], [])
+
 
 class CommandLine(unittest.TestCase):
     def test_options(self):

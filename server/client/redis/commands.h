@@ -95,8 +95,8 @@ struct command {
     int opcode;                           /* the call that it makes: enum kv_opcode */
     uint32_t flags;
     const char *group;
-    const char *since; /* the first Redis version that has it; ours: 7.0.0 */
-    const char *summary;
+    const char *since;   /* the first Redis version that has it; ours: 7.0.0 */
+    const char *summary; /* for COMMAND DOCS and HELP, which show it without any other */
     /* The call's initial options and numbers, and the options for each word in upper case. `bits`
      * NULL: as described in command_words.h. */
     uint16_t options;
