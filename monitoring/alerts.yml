@@ -1,5 +1,5 @@
-# Alerts for Prometheus: add this file to rule_files. docs/metrics.md explains the metrics, and docs/troubleshooting.md each
-# `trouble`.
+# Alerts for Prometheus: add this file to rule_files. docs/metrics.md explains the metrics, and docs/troubleshooting.md
+# each `trouble`.
 groups:
   - name: raftkv
     rules:

@@ -255,7 +255,7 @@ class Findings:
             report.replace_section(report.RESULTS, "Compared with other stores", self.text())
 
 
-PAGE_ROWS = {(1, 1): "1", (50, 1): "50", (50, 16): "50, each with 16 requests under way"}
+PAGE_ROWS = {(1, 1): "1", (50, 1): "50", (50, 16): "50, each pipelining 16 requests"}
 REQUESTS_TEXT = """Three nodes and the clients share one machine, and so do Redis and its clients: the ratios count, since the speeds of machines differ by a factor of three. Redis is a single process that flushes each write, as raftkv does on two of three nodes. Values have 128 bytes.
 
 """
@@ -273,16 +273,17 @@ def short_table(cells):
                                for shape, name in PAGE_ROWS.items()])
 
 
-def renew_pages(cells):
+def renew_pages(cells, command, machine):
     """docs/performance.md has three of the shapes, and the README three of their ratios."""
     found = {(cell.mode, cell.connections, cell.depth): cell
              for cell in cells if cell.is_promised and not cell.failure and cell.ratio()}
     if not all((mode, *shape) in found for mode in ("set", "get") for shape in PAGE_ROWS):
         return
-    report.replace_section(report.PAGE, "Requests", REQUESTS_TEXT + short_table(found))
+    report.replace_section(report.PAGE, "Requests",
+                           f"`{command}`, on {machine}.\n\n{REQUESTS_TEXT}{short_table(found)}")
     places = ("set", 50, 1), ("set", 50, 16), ("get", 50, 1)
-    report.replace_figures(report.README, "{} times the writes ({} times with 16 requests under way "
-                           "on each connection), {} times the reads",
+    report.replace_figures(report.README, "{} times the writes ({} times when each client "
+                           "pipelines 16 requests) and {} times the reads",
                            *(f"{found[place].ratio():.2g}" for place in places))
 
 
@@ -371,7 +372,7 @@ def measure_all(options, directory):
             panels = [(MODES[mode].capitalize(), measure_rates(stores, mode, options)) for mode in ("set", "get")]
             plot.write((report.PAGE.parent if options.write else directory) / "latency.svg", panels)
         if options.write:
-            renew_pages(found.cells)
+            renew_pages(found.cells, options.command, found.machine)
     finally:
         stop_stores(stores)
     print(found.text())
