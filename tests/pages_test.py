@@ -216,6 +216,36 @@ def anchors(text):
     return {re.sub(r"[^\w\- ]", "", heading.lower()).replace(" ", "-") for heading in headings}
 
 
+class Shape(unittest.TestCase):
+    MANUAL = [name for name in pages() if name.parts[0] != "tests"]
+
+    def test_no_page_is_long(self):
+        """One that grows beyond this has a second topic."""
+        self.assertEqual([str(name) for name in self.MANUAL if (ROOT / name).stat().st_size > 12_000], [])
+
+    def test_the_readme_lists_every_page(self):
+        listed = re.findall(r"^\| \[.*?\]\((.*?)\)", section("README.md", "Manual"), re.M)
+        self.assertEqual(sorted(listed), sorted({*map(str, self.MANUAL), "tests/README.md"} - {"README.md"}))
+
+    def test_the_words_of_the_field_have_headings(self):
+        headings = " ".join(line for name in self.MANUAL for line in re.findall(r"^#+ .*", read(name), re.M))
+        words = "pub/sub", "consumer group", "pipelining", "keyspace notification", "acl"
+        self.assertEqual([word for word in words if word not in headings.lower()], [])
+
+    def test_files_in_the_map_of_the_store_are_there(self):
+        told = [code for code in codes(section("ARCHITECTURE.md", "The store: `kv/`")) if code.endswith(".c")]
+        self.assertGreater(len(told), 40)
+        self.assertEqual([name for name in told if not (ROOT / "kv" / name).exists()], [])
+
+    def test_pages_that_sources_name_are_there(self):
+        sources = [ROOT / "dev", *(path for folder in ("cli", "kv", "monitoring", "raft", "server", "spawner", "tests")
+                                   for path in (ROOT / folder).rglob("*")
+                                   if path.suffix in (".c", ".h", ".py", ".txt", ".yml")
+                                   and "node_modules" not in path.parts)]
+        named = {name.decode() for path in sources for name in re.findall(rb"docs/[\w/-]+\.md", path.read_bytes())}
+        self.assertEqual({name for name in named if not (ROOT / name).exists()}, set())
+
+
 class Files(unittest.TestCase):
     def test_links_lead_somewhere(self):
         for name in pages():
