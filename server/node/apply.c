@@ -30,7 +30,9 @@ static void on_event(void *context, const struct kv_event *event)
 
 static void on_swap(void *context)
 {
-    node_all_keys_changed(context);
+    struct node *node = context;
+
+    node->awaited.have_all_changed = true; /* an entry may have millions of these */
 }
 
 static void on_users(void *context)
@@ -243,6 +245,9 @@ static void tell_changes(struct node *node)
 {
     static const struct kv_argument name = { (const uint8_t *)KV_CHANGES, sizeof KV_CHANGES - 1 };
 
+    if (node->awaited.have_all_changed)
+        node_all_keys_changed(node);
+    node->awaited.have_all_changed = false;
     if (node_awaits_keys(node) && kv_last_change(node->kv).entry == node->applied_index)
         node_key_changed(node, 0, &name);
 }

@@ -5,7 +5,7 @@ when it arrived. No entry ends a node."""
 import contextlib
 import time
 
-from cluster import CALM, CROWD, Cluster, Settings, check, eventually, patience, run
+from cluster import CALM, CROWD, Cluster, Settings, check, cpu_seconds, eventually, patience, run
 from long_work import watched
 from membership import hand_over
 from released import build_released
@@ -159,6 +159,28 @@ def nodes_of_the_release_get_no_long_work(build, released):
         cluster.agree()
 
 
+def a_swap_costs_no_more_while_clients_wait(build):
+    with Cluster(build, 1) as cluster, contextlib.ExitStack() as stack:
+        node = cluster.start()
+        client = stack.enter_context(Resp(node.client_port, patience(60)))
+
+        def seconds_to_swap():
+            before = cpu_seconds(node.pid)
+            client.ask_all([["MULTI"], *[["SWAPDB", 0, 1]] * 20_001, ["EXEC"]])
+            return cpu_seconds(node.pid) - before
+
+        alone = seconds_to_swap()
+        client.ask_all([["SELECT", 1], ["RPUSH", "0 0", "a"]])
+        waiting = [stack.enter_context(Resp(node.client_port)) for _ in range(20)]
+        for number, one in enumerate(waiting):
+            one.send(encode(["BLPOP", *(f"{number} {i}" for i in range(1000)), 0]))
+        eventually("they wait", lambda: client.ask("CLIENT", "LIST").count(b" flags=b ") == len(waiting))
+        beside = seconds_to_swap()
+        check(waiting[0].raw().endswith(b"\r\na\r\n"), "what the swaps bring is served")
+        check(beside < 3 * alone + 0.2, f"their keys are looked at once, not after each swap: {beside} s, alone {alone} s")
+
+
 run(no_command_gets_past_the_bounds_behind_another, a_union_behind_a_rename_keeps_store_bytes,
     small_copies_fit_beside_a_large_one, expiries_take_an_eighth_more_at_most, what_an_entry_drops_does_not_pile_up,
-    a_log_that_aborts_the_release_opens, nodes_of_the_release_get_no_long_work, seconds=120)
+    a_swap_costs_no_more_while_clients_wait, a_log_that_aborts_the_release_opens,
+    nodes_of_the_release_get_no_long_work, seconds=120)

@@ -45,7 +45,8 @@ struct awaited_key {
 struct awaited_keys {
     struct awaited_key **buckets; /* by hash */
     uint32_t count, capacity;
-    uint32_t streams; /* of kind AWAITED_STREAM */
+    uint32_t streams;      /* of kind AWAITED_STREAM */
+    bool have_all_changed; /* by the entry that is being applied */
 };
 
 /* NULL: the key has no such entry. Not for AWAITED_GROUP. */
