@@ -77,8 +77,12 @@ class Site:
 
     @contextlib.contextmanager
     def measured(self):
-        """Adds the processor's time of all nodes to `seconds`."""
+        """Adds the processor's time of all nodes to `seconds`; but not that of a snapshot which earlier writes have begun."""
+        def is_saving(node):
+            return (node.status(60) or {}).get("snapshot_phase") != "none"
+
         self.settle()
+        eventually("no snapshot is being saved", lambda: IS_SHORT or not any(map(is_saving, self.cluster.living)), 120)
         before = {node: cpu_seconds(node.pid) for node in self.cluster.living}
         yield
         self.settle()
