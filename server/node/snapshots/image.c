@@ -80,11 +80,14 @@ static void *store_alloc_ready(void *context, size_t size)
 {
     struct store_source *source = context;
     void *memory = store_alloc(NULL, size);
-    if (size < PREFAULT_BYTES_MIN || (is_ready(source, memory) && size <= STEPS_PIECE_BYTES))
+    if (size < PREFAULT_BYTES_MIN)
         return memory;
+    /* Steps count all the same: where malloc() puts a block must not change a simulated run. */
+    const bool has_pages = is_ready(source, memory) && size <= STEPS_PIECE_BYTES;
     for (size_t at = 0, piece; at < size; at += piece) {
         piece = steps_piece(&source->steps, size - at);
-        os_prefault(source->os, (uint8_t *)memory + at, piece);
+        if (!has_pages)
+            os_prefault(source->os, (uint8_t *)memory + at, piece);
     }
     return memory;
 }
