@@ -15,7 +15,7 @@
 #include "cli/line_reader.h"
 #include "cli/progress.h"
 #include "cli/store.h"
-#include "kv/users.h"
+#include "kv/types/acl.h"
 #include "server/os/os_linux.h"
 
 #define TIMEOUT_MS 5000

@@ -16,7 +16,7 @@
 #include "cli/pace.h"
 #include "cli/store.h"
 #include "cli/walk.h"
-#include "kv/hash.h"
+#include "kv/base/siphash.h"
 
 /* -- Comparing the nodes of a cluster ---------------------------------------------------------- */
 

@@ -17,7 +17,7 @@
 
 #include "cli/cli.h"
 #include "cli/connection.h"
-#include "kv/command.h"
+#include "kv/op/record.h"
 
 struct store {
     struct cli *cli;

@@ -9,7 +9,7 @@
 #include "cli/escape.h"
 #include "cli/line_reader.h"
 #include "cli/words.h"
-#include "kv/users.h"
+#include "kv/types/acl.h"
 #include "server/node/node.h"
 
 #define PASSWORD_BYTES 32 /* 256 bits: nobody finds it by its hash */

@@ -1,4 +1,4 @@
-/* Prints the changes of keys as they come: the stream raftkv.changes (kv/changes.h). If the node goes
+/* Prints the changes of keys as they come: the stream raftkv.changes (kv/store/change_feed.h). If the node goes
  * away, another one goes on after the last change that was printed. */
 #include <errno.h>
 #include <inttypes.h>
@@ -9,8 +9,8 @@
 #include "cli/cli.h"
 #include "cli/pace.h"
 #include "cli/store.h"
-#include "kv/call.h"
-#include "kv/glob.h"
+#include "kv/base/glob.h"
+#include "kv/op/op.h"
 
 #define NS_PER_MS 1000000u
 #define CHANGES_AT_ONCE "1000"

@@ -5,7 +5,7 @@
  *
  *     kv_begin(kv, entry_clock);               for each entry of the log, in order
  *     kv_apply(kv, &command, &listener);       for each command of that entry
- *     kv_ask(kv, &call, clock, &listener);     between entries or commands (kv/call.h)
+ *     kv_ask(kv, &call, clock, &listener);     between entries or commands (kv/op/op.h)
  *
  * Time is the log clock: milliseconds, carried by the entries. A key is dead (expired) if and only
  * if its expiry is at or before the last applied clock. A dead key answers like one that was never
@@ -24,8 +24,8 @@
 #include <stddef.h>
 #include <stdint.h>
 
-#include "kv/command.h"
-#include "kv/image.h"
+#include "kv/op/record.h"
+#include "kv/store/image.h"
 
 #define KV_SLOTS 16384
 #define KV_HASH_KEY_SIZE 16
@@ -74,7 +74,7 @@ const struct kv *kv_database(const struct kv *kv, uint32_t number);
 /* The numbers of kv_stats() that are about one database. */
 void kv_count_keys(const struct kv *kv, uint32_t number, uint64_t *keys, uint64_t *expiring);
 
-/* KV_CALL_CLEAR (kv/call.h) empties a large store at once, and puts the old content aside; the same
+/* KV_CALL_CLEAR (kv/op/op.h) empties a large store at once, and puts the old content aside; the same
  * goes for a large collection that is deleted or cut. kv_has_cleared() says whether some of it can be
  * freed now. kv_free_cleared() releases about `blocks` (at least 1) of the allocator's blocks; call
  * it once a turn until nothing is left. Content that is being saved stays until the save ends. */
@@ -82,7 +82,7 @@ bool kv_has_cleared(const struct kv *kv);
 void kv_free_cleared(struct kv *kv, uint32_t blocks);
 
 /* The changes of one entry do at most this much work beyond what its size stands for, and so does a
- * read: about 17 s (kv/work.h). Part of what a log means. */
+ * read: about 17 s (kv/op/work.h). Part of what a log means. */
 #define KV_WORK_MAX (UINT64_C(1) << 34)
 
 /* They hold until they are set again. A store begins below level 5, without a limit on answers. */
@@ -103,7 +103,7 @@ uint64_t kv_work_done(const struct kv *kv);
 void kv_begin(struct kv *kv, uint64_t clock_ms);
 
 /* Applies one command. `listener` gets the answer of the call that the command stands for
- * (kv/call.h); it may be NULL. What cannot be done is an error in that answer, on every node alike. */
+ * (kv/op/op.h); it may be NULL. What cannot be done is an error in that answer, on every node alike. */
 struct kv_listener;
 void kv_apply(struct kv *kv, const struct kv_command *command, const struct kv_listener *listener);
 
@@ -119,7 +119,7 @@ struct kv_value {
     uint64_t expires_ms; /* log clock; 0: never; at most KV_EXPIRES_MS_MAX */
     void *keeper;        /* what kv_allocator.keep() returned for the bytes; or NULL */
     enum kv_type type;
-    bool is_large; /* the bytes are the root of a large collection (kv/collection.h) */
+    bool is_large; /* the bytes are the root of a large collection (kv/collection/collection.h) */
 };
 
 /* Keys that kv_apply() or kv_ask() will look up next, at most KV_PREFETCH_MAX. kv_prefetch() loads
@@ -157,12 +157,13 @@ uint64_t kv_digest(struct kv *kv);
 struct kv_stats {
     uint64_t keys;         /* includes dead keys that are not yet freed */
     uint64_t expiring;     /* how many of them have an expiry */
-    uint64_t users;        /* kv/users.h */
+    uint64_t users;        /* kv/types/acl.h */
     uint64_t memory_bytes; /* allocated for keys, values and all structures */
     /* The same as if COPY had shared no pages: a snapshot has each copy whole, so a start needs this. */
     uint64_t store_bytes;
-    uint64_t cleared_bytes;  /* allocated for what kv_free_cleared() will free */
-    uint64_t changes_bytes;  /* allocated for the last changes (kv/changes.h), besides these */
+    uint64_t cleared_bytes; /* allocated for what kv_free_cleared() will free */
+    uint64_t
+        changes_bytes; /* allocated for the last changes (kv/store/change_feed.h), besides these */
     uint64_t last_version;   /* the highest version ever given */
     uint64_t clock_ms;       /* the last applied log clock */
     uint64_t next_expiry_ms; /* the earliest expiry, dead keys included; 0: no key expires */
@@ -184,7 +185,7 @@ bool kv_has_dead(const struct kv *kv);
  * not yet freed. kv_save_step() hands out most of them. If an item is about to change before its
  * turn, the kv_apply() or kv_begin() that changes it hands it out first. The order of the items has
  * no meaning, except that the parts of a large collection follow its own item, in their order
- * (kv/image.h).
+ * (kv/store/image.h).
  *
  * The store calls `save` until the save ends. `save` must not call the store, and may use an item's
  * bytes only until it returns. */
@@ -220,7 +221,7 @@ struct kv *kv_load_start(const struct kv_allocator *allocator, const uint8_t *ha
                          const struct kv_image *image);
 
 /* Returns false, and does nothing, if the image cannot contain the item: if the item is not
- * possible (kv/image.h), if its version is later than the image's, or if there are too many items.
+ * possible (kv/store/image.h), if its version is later than the image's, or if there are too many items.
  * Also returns false if the store has no room for the item; the saved store had. */
 bool kv_load_item(struct kv *kv, const struct kv_item *item);
 

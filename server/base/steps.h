@@ -1,6 +1,6 @@
 /* Counts the steps of work that may be long, so that the node can breathe meanwhile
  * (server/node/breath.h). A step is one round of a loop, about a microsecond or less; or a KiB that
- * is copied, summed or written. The store has the same in kv/memory.h.
+ * is copied, summed or written. The store has the same in kv/base/memory.h.
  *
  *     for (size_t i = 0; i < count; i++) {
  *         steps_add(steps);

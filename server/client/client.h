@@ -149,7 +149,7 @@ void clients_add_audience(const struct clients *clients, struct client_audience 
 /* Closes all connections that have subscriptions, because they would miss messages. */
 void clients_close_subscribers(struct clients *clients, const char *why);
 
-/* Reads the users again, since they have changed (kv/users.h). Clients whose user may no longer log
+/* Reads the users again, since they have changed (kv/types/acl.h). Clients whose user may no longer log
  * in are logged out. */
 struct kv;
 void clients_change_users(struct clients *clients, const struct kv *kv);

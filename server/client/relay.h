@@ -12,14 +12,14 @@
  *     16     12   0; reserved for an identity     16     8    0
  *     28     4    the mark's proof; 0 below       24     …    bytes, or an error text with its NUL
  *                 feature level 5
- *     32     …    the call (kv/call.h)
+ *     32     …    the call (kv/op/op.h)
  *
  * A request for an index has the term of the asking node at offset 16, in 8 bytes; 0: unknown.
  * Numbers are little-endian. Answers come in the order of the requests. The last piece of each
  * answer is RELAY_END or an error. */
 #pragma once
 
-#include "kv/call.h"
+#include "kv/op/op.h"
 #include "server/base/steps.h"
 #include "server/client/request.h"
 

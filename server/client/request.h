@@ -1,6 +1,6 @@
 /* Requests and replies: the form that is common to all client protocols.
  *
- * A request about keys is a call to the store (kv/call.h), and the store answers it in pieces. All
+ * A request about keys is a call to the store (kv/op/op.h), and the store answers it in pieces. All
  * other requests, and calls that are refused, are answered with one struct reply.
  *
  * To add a command about keys to the text protocol, add a row in `text.c`, and the printing of its
@@ -13,7 +13,7 @@
 #include <stddef.h>
 #include <stdint.h>
 
-#include "kv/call.h"
+#include "kv/op/op.h"
 
 enum request_type {
     REQUEST_CALL, /* a call to the store: `call` */

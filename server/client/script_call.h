@@ -1,4 +1,4 @@
-/* Scripts as requests: encoded like calls to the store (kv/call.h), with opcodes that no log ever
+/* Scripts as requests: encoded like calls to the store (kv/op/op.h), with opcodes that no log ever
  * holds.
  *
  *     RUN         source key… argument…; number of keys; READS_ONLY
@@ -14,7 +14,7 @@
  * KILL has no arguments, and is a REQUEST_SCRIPT: it is for the leader. */
 #pragma once
 
-#include "kv/call.h"
+#include "kv/op/op.h"
 #include "server/client/request.h"
 
 enum script_opcode {

@@ -1,7 +1,7 @@
 /* The breath: signs of life from a node that is in the middle of long work.
  *
  * A node has one thread, and a command on millions of elements keeps it for seconds. So every loop
- * that may be long counts its steps (base/steps.h, kv/memory.h), and now and then the node looks at
+ * that may be long counts its steps (base/steps.h, kv/base/memory.h), and now and then the node looks at
  * the clock. Every half HeartbeatMs it then
  *
  *   - sends a heartbeat to each follower, if it leads. That opens no read round and renews no lease.

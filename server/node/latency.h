@@ -14,7 +14,7 @@
 
 struct node;
 
-/* Kinds of requests about keys, in any protocol: the place of an opcode (kv/call.h), or a script.
+/* Kinds of requests about keys, in any protocol: the place of an opcode (kv/op/op.h), or a script.
  * 0: another request, which is not timed. */
 #define NODE_KIND_COUNT (KV_OPCODE_PLACES + 1)
 

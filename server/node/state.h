@@ -1,9 +1,9 @@
 /* The parts of a node. Private to server/node/. */
 #pragma once
 
-#include "kv/call.h"
 #include "kv/kv.h"
-#include "kv/observe.h"
+#include "kv/op/op.h"
+#include "kv/store/notify.h"
 #include "raft/raft.h"
 #include "server/base/durations.h"
 #include "server/base/logger.h"

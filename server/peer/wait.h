@@ -20,7 +20,7 @@ enum peer_wait_kind {
 
 struct peer_wait {
     uint64_t term; /* of the leader */
-    uint64_t home; /* the process whose client waits: `client` in the log (kv/command.h) */
+    uint64_t home; /* the process whose client waits: `client` in the log (kv/op/record.h) */
     uint64_t number;
     union {
         uint64_t waited_ns; /* PEER_WAIT: so far */

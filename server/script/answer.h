@@ -1,7 +1,7 @@
-/* Stored answers: the pieces of kv/call.h as bytes (server/client/relay.h), without gaps. */
+/* Stored answers: the pieces of kv/op/op.h as bytes (server/client/relay.h), without gaps. */
 #pragma once
 
-#include "kv/call.h"
+#include "kv/op/op.h"
 #include "server/base/buffer.h"
 
 void answer_put(struct buffer *answer, const struct kv_answer *piece);

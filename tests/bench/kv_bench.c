@@ -10,7 +10,7 @@
 #include <string.h>
 #include <time.h>
 
-#include "kv/hash.h"
+#include "kv/base/siphash.h"
 #include "kv/kv.h"
 #include "tests/sim/rules/kv_result.h"
 

@@ -1,4 +1,4 @@
-/* Calls from hostile bytes (kv/call.h). What must hold whatever they are: no read beyond them, what is taken for a
+/* Calls from hostile bytes (kv/op/op.h). What must hold whatever they are: no read beyond them, what is taken for a
  * command encodes to the very bytes that it was read from, and the store can carry out all of it, in bounded time
  * and memory, and answers as many things as it says.
  *
@@ -10,8 +10,8 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "kv/bytes.h"
-#include "kv/call.h"
+#include "kv/base/bytes.h"
+#include "kv/op/op.h"
 #include "tests/fuzz/fuzz.h"
 
 #define VALUE_MAX 4096 /* of values that a recipe can make */

@@ -52,7 +52,7 @@ class List(unittest.TestCase):
             (GOOD + "bug c\n", 6, "expected mutant"),
             (GOOD.replace("a-name", "A name"), 1, "lower case"),
             (GOOD.replace("a-name", "a-name 3"), 1, "a file of tests/, or nothing"),
-            (GOOD.replace("a-name", "a-name unit").replace("raft/quorum.c", "kv/kv.c"), 3, "raft/ only"),
+            (GOOD.replace("a-name", "a-name unit").replace("raft/quorum.c", "kv/store/keyspace.c"), 3, "raft/ only"),
             (GOOD + GOOD, 6, "twice"),
             (GOOD.replace("«", ""), 3, "marks one part"),
             (GOOD.replace("»", ""), 3, "marks one part"),

@@ -2476,7 +2476,7 @@ START_TEST(a_client_with_wrong_settings_is_logged_once_a_minute)
 }
 END_TEST
 
-/* Changes a user by a word of kv/users.h. */
+/* Changes a user by a word of kv/types/acl.h. */
 static void change_user(struct kv *kv, const char *name, const char *word)
 {
     const struct kv_argument arguments[] = {

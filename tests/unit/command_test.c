@@ -1,4 +1,4 @@
-#include "kv/command.h"
+#include "kv/op/record.h"
 #include "tests/unit/forked.h"
 
 #include <check.h>
@@ -9,7 +9,7 @@
 #define KEY(text) .key = (const uint8_t *)(text), .key_size = sizeof(text) - 1
 #define VALUE(text) .value = (const uint8_t *)(text), .value_size = sizeof(text) - 1
 
-/* A call that takes the expiry of "k" away, as kv/call.h lays it out. */
+/* A call that takes the expiry of "k" away, as kv/op/op.h lays it out. */
 #define PERSIST_K \
     "\11\0\0\0\0\0\0\0" ZEROS_8 ZEROS_8 "\1\0\0\0\0\0\0\0" \
     "\1\0\0\0k"

@@ -1,4 +1,4 @@
-#include "kv/array.h"
+#include "kv/base/array.h"
 
 #include <check.h>
 #include <signal.h>

@@ -4,9 +4,9 @@
 #include <stdio.h>
 #include <stdlib.h>
 
-#include "kv/array.h"
+#include "kv/base/array.h"
+#include "kv/base/slab.h"
 #include "kv/kv.h"
-#include "kv/slab.h"
 #include "tests/sim/rules/kv_result.h"
 #include "tests/unit/kv_counting_allocator.h"
 #include "tests/unit/slow.h"

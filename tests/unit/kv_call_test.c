@@ -5,10 +5,10 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "kv/bytes.h"
-#include "kv/draft.h"
+#include "kv/base/bytes.h"
 #include "kv/kv.h"
-#include "kv/observe.h"
+#include "kv/overlay/overlay.h"
+#include "kv/store/notify.h"
 #include "tests/unit/forked.h"
 #include "tests/unit/kv_call_text.h"
 #include "tests/unit/kv_counting_allocator.h"

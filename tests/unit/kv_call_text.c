@@ -6,7 +6,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "kv/bytes.h"
+#include "kv/base/bytes.h"
 
 #define NAME(opcode) \
     { \

@@ -4,7 +4,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 
-#include "kv/changes.h"
+#include "kv/store/change_feed.h"
 #include "tests/unit/kv_counting_allocator.h"
 
 #define BYTES_MAX (256u << 10)

@@ -5,8 +5,8 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "kv/call.h"
-#include "kv/slab.h"
+#include "kv/base/slab.h"
+#include "kv/op/op.h"
 #include "tests/sim/rules/kv_result.h"
 #include "tests/unit/kv_counting_allocator.h"
 

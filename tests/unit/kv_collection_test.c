@@ -1,7 +1,7 @@
 /* Collections beside a naive twin: an array. Each world has the same collection twice, with large
  * pages and with pages of 64 bytes, so that 300 elements make four levels. Both must equal the
  * twin, and each other in all that is state: how a tree is cut into pages shows nowhere. */
-#include "kv/collection.h"
+#include "kv/collection/collection.h"
 
 #include <check.h>
 #include <stdio.h>

@@ -7,7 +7,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "kv/call.h"
+#include "kv/op/op.h"
 #include "tests/unit/kv_counting_allocator.h"
 #include "tests/unit/slow.h"
 

@@ -3,7 +3,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "kv/decimal.h"
+#include "kv/base/decimal.h"
 
 #define NINES_16 "9999999999999999"
 #define NINES_64 NINES_16 NINES_16 NINES_16 NINES_16

@@ -4,7 +4,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "kv/draft.h"
+#include "kv/overlay/overlay.h"
 #include "tests/sim/rules/kv_result.h"
 #include "tests/unit/kv_call_text.h"
 #include "tests/unit/kv_counting_allocator.h"

@@ -6,8 +6,8 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "kv/kv_state.h"
-#include "kv/work.h"
+#include "kv/op/work.h"
+#include "kv/store/state.h"
 #include "tests/unit/kv_counting_allocator.h"
 
 static const uint8_t hash_key[KV_HASH_KEY_SIZE] = "sixteen byte key";
@@ -543,7 +543,7 @@ static void add_scored(struct kv *kv, const char *key, uint32_t count)
     kv_call(kv, &made, NULL);
 }
 
-/* Enough for several buckets (kv/builder.h). */
+/* Enough for several buckets (kv/collection/builder.h). */
 START_TEST(a_loaded_sorted_set_finds_each_member)
 {
     enum { MEMBERS = 1200 };

@@ -1,4 +1,4 @@
-#include "kv/expiry.h"
+#include "kv/store/expiry_heap.h"
 
 #include <check.h>
 #include <inttypes.h>

@@ -2,7 +2,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "kv/glob.h"
+#include "kv/base/glob.h"
 
 /* clang-format off */
 static const struct {

@@ -1,4 +1,4 @@
-#include "kv/hash.h"
+#include "kv/base/siphash.h"
 
 #include <check.h>
 #include <inttypes.h>

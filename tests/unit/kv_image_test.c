@@ -1,5 +1,5 @@
 /* The bytes of images. */
-#include "kv/image.h"
+#include "kv/store/image.h"
 #include "tests/unit/forked.h"
 
 #include <check.h>

@@ -1,4 +1,4 @@
-#include "kv/item.h"
+#include "kv/store/item.h"
 
 #include <check.h>
 #include <stdlib.h>

@@ -4,7 +4,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 
-#include "kv/kv_state.h"
+#include "kv/store/state.h"
 #include "tests/sim/rules/kv_result.h"
 #include "tests/unit/forked.h"
 #include "tests/unit/kv_counting_allocator.h"
@@ -253,7 +253,7 @@ END_TEST
 
 /* -- Many keys ---------------------------------------------------------------------------------- */
 
-/* In a few slots, with more than one group of items waits for (kv/load.c). The value is the key. */
+/* In a few slots, with more than one group of items waits for (kv/store/load.c). The value is the key. */
 #define MANY 12000
 #define MANY_SLOTS 8
 

@@ -7,8 +7,8 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "kv/call.h"
-#include "kv/draft.h"
+#include "kv/op/op.h"
+#include "kv/overlay/overlay.h"
 #include "tests/unit/kv_call_text.h"
 #include "tests/unit/kv_counting_allocator.h"
 

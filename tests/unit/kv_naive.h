@@ -2,7 +2,7 @@
  * must come to the same. */
 #pragma once
 
-#include "kv/fields.h"
+#include "kv/types/bitfield.h"
 #include "tests/unit/kv_twin_call.h"
 
 /* What a field becomes that is `was` now. False: it is left as it is. */

@@ -9,8 +9,8 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "kv/fields.h"
-#include "kv/job.h"
+#include "kv/op/context.h"
+#include "kv/types/bitfield.h"
 #include "tests/unit/kv_counting_allocator.h"
 
 #define LENGTH_OF(array) ((int)(sizeof(array) / sizeof((array)[0])))

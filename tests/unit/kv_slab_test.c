@@ -1,4 +1,4 @@
-#include "kv/slab.h"
+#include "kv/base/slab.h"
 
 #include <check.h>
 #include <signal.h>

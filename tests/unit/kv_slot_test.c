@@ -1,4 +1,4 @@
-#include "kv/slot.h"
+#include "kv/base/slot.h"
 
 #include <check.h>
 #include <stdlib.h>

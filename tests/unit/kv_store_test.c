@@ -7,7 +7,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 
-#include "kv/digest.h"
+#include "kv/store/digest.h"
 #include "tests/sim/rules/kv_result.h"
 #include "tests/unit/forked.h"
 #include "tests/unit/kv_counting_allocator.h"
@@ -504,7 +504,7 @@ START_TEST(free_accepts_nothing)
 }
 END_TEST
 
-/* Computed outside of this program, from the words of kv/digest.h: digests are compared between
+/* Computed outside of this program, from the words of kv/store/digest.h: digests are compared between
  * nodes, perhaps of different versions, and must not change by accident. */
 START_TEST(the_digest_of_a_known_state_is_the_known_one)
 {

@@ -5,9 +5,9 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "kv/bytes.h"
+#include "kv/base/bytes.h"
+#include "kv/collection/stream_layout.h"
 #include "kv/kv.h"
-#include "kv/stream_elements.h"
 #include "tests/unit/kv_counting_allocator.h"
 
 #define BYTES(text) \

@@ -1,4 +1,4 @@
-#include "kv/table.h"
+#include "kv/store/table.h"
 
 #include <check.h>
 #include <inttypes.h>

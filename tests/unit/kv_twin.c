@@ -6,7 +6,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "kv/digest.h"
+#include "kv/store/digest.h"
 
 const uint8_t twin_hash_key[KV_HASH_KEY_SIZE] = "sixteen byte key";
 

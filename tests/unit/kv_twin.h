@@ -6,9 +6,9 @@
 #include <stdbool.h>
 #include <stdint.h>
 
-#include "kv/call.h"
-#include "kv/hash.h"
+#include "kv/base/siphash.h"
 #include "kv/kv.h"
+#include "kv/op/op.h"
 #include "tests/sim/rules/kv_result.h"
 
 #define TWIN_KEYS 400

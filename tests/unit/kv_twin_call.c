@@ -7,7 +7,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "kv/bytes.h"
+#include "kv/base/bytes.h"
 #include "tests/unit/kv_naive.h"
 
 /* Wide enough for any sum of times. */

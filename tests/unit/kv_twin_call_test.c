@@ -6,7 +6,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "kv/kv_state.h"
+#include "kv/store/state.h"
 #include "tests/sim/rules/kv_result.h"
 #include "tests/unit/kv_counting_allocator.h"
 #include "tests/unit/kv_twin_call.h"
@@ -102,7 +102,7 @@ static uint64_t measure(const struct twin *twin, uint32_t *longest)
 }
 
 /* It has cost no more than was said before. What streams keep of what was removed or read is not
- * counted (kv/cost.c). */
+ * counted (kv/op/cost.c). */
 static void check_cost(const struct run *run, const struct kv_cost *cost, uint64_t bytes_before,
                        uint32_t longest_before, const struct heard *heard, int opcode)
 {

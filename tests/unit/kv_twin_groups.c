@@ -2,7 +2,7 @@
  * the other. */
 #include <string.h>
 
-#include "kv/bytes.h"
+#include "kv/base/bytes.h"
 #include "tests/unit/kv_twin_streams.h"
 
 /* The first bytes of the names of elements. */

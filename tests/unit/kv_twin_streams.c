@@ -1,7 +1,7 @@
 /* What the naive twin does with calls on streams: it looks at all elements, one after the other. */
 #include <string.h>
 
-#include "kv/bytes.h"
+#include "kv/base/bytes.h"
 #include "tests/unit/kv_twin_streams.h"
 
 struct twin_list stream;

@@ -5,7 +5,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "kv/users.h"
+#include "kv/types/acl.h"
 #include "tests/unit/kv_counting_allocator.h"
 
 static const uint8_t hash_key[KV_HASH_KEY_SIZE] = "sixteen byte key";

@@ -1,7 +1,7 @@
-/* Work and answers are bounded by the store in which a call is carried out (kv/work.h). That the work
+/* Work and answers are bounded by the store in which a call is carried out (kv/op/work.h). That the work
  * does not depend on the past of a store is in kv_twin_call_test.c. */
-#include "kv/draft.h"
-#include "kv/work.h"
+#include "kv/op/work.h"
+#include "kv/overlay/overlay.h"
 #include "tests/unit/kv_said.h"
 
 static void set_limits(bool is_level_5, uint64_t answer_max)

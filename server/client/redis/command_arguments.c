@@ -4,7 +4,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "kv/glob.h"
+#include "kv/base/glob.h"
 #include "server/client/encode.h"
 
 #define SCRATCH_SIZE_MIN 4096

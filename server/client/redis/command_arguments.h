@@ -11,7 +11,7 @@ extern const char command_wrong_count[]; /* for command_error() */
 
 /* Whether the argument is this word, in upper or lower case. `word` is in lower case. */
 bool argument_is(const struct kv_argument *argument, const char *word);
-/* The same for a pattern (kv/glob.h). A pattern longer than any word matches none, since it could
+/* The same for a pattern (kv/base/glob.h). A pattern longer than any word matches none, since it could
  * take very long. */
 bool argument_fits(const struct kv_argument *pattern, const char *word);
 /* Reads an integer in Redis's form: no space, no '+', no leading 0. */

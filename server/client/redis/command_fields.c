@@ -1,5 +1,5 @@
 /* BITFIELD: its arguments are a small language, so they have their own parser. */
-#include "kv/fields.h"
+#include "kv/types/bitfield.h"
 #include "server/client/redis/command_arguments.h"
 
 #define ARGUMENT(i) (&input->arguments[i])

@@ -2,7 +2,7 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "kv/bytes.h"
+#include "kv/base/bytes.h"
 #include "server/client/redis/command_ids.h"
 
 #define ARGUMENT(i) (&input->arguments[i])

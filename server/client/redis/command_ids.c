@@ -2,7 +2,7 @@
 
 #include <string.h>
 
-#include "kv/bytes.h"
+#include "kv/base/bytes.h"
 
 #define ARGUMENT(i) (&input->arguments[i])
 

@@ -1,7 +1,7 @@
 /* Makes requests about streams. */
 #include <string.h>
 
-#include "kv/bytes.h"
+#include "kv/base/bytes.h"
 #include "server/client/redis/command_ids.h"
 
 #define ARGUMENT(i) (&input->arguments[i])

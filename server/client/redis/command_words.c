@@ -4,7 +4,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "kv/bytes.h"
+#include "kv/base/bytes.h"
 #include "server/client/redis/command_arguments.h"
 
 /* -- Kinds of arguments ------------------------------------------------------------------------ */

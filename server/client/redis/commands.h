@@ -2,7 +2,7 @@
  * list in the manual.
  *
  * A command is handled by the session (HELLO, MULTI, …: session.h), or turned into a request for
- * the node, mostly a call to the store (kv/call.h). Commands that are not supported have no row,
+ * the node, mostly a call to the store (kv/op/op.h). Commands that are not supported have no row,
  * and are refused as unknown. The manual explains why.
  *
  * To add a command, add a row in `commands`, in the order of names. Its words describe the
@@ -15,7 +15,7 @@
 #include <stddef.h>
 #include <stdint.h>
 
-#include "kv/call.h"
+#include "kv/op/op.h"
 #include "server/base/steps.h"
 #include "server/client/redis/command_words.h"
 #include "server/client/request.h"

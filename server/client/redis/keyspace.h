@@ -3,7 +3,7 @@
  *     __keyspace@<database>__:<key>      the event, such as `set`
  *     __keyevent@<database>__:<event>    the key
  *
- * Each node makes them from what it applies (kv/observe.h), so they need no traffic between nodes.
+ * Each node makes them from what it applies (kv/store/notify.h), so they need no traffic between nodes.
  * CONFIG SET notify-keyspace-events chooses which. At first, a node tells all, but only to those who
  * have subscribed to a name that begins with `__key`: in Redis, the pattern `*` hears no events
  * either until a client has asked for them. Nothing is done for events that nobody would hear.
@@ -13,7 +13,7 @@
 #include <stdbool.h>
 #include <stdint.h>
 
-#include "kv/call.h"
+#include "kv/op/op.h"
 
 #define KEYSPACE_SETTING "notify-keyspace-events"
 #define KEYSPACE_TEXT_MAX 16

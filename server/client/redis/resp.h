@@ -15,7 +15,7 @@
 #include <stddef.h>
 #include <stdint.h>
 
-#include "kv/call.h"
+#include "kv/op/op.h"
 #include "server/base/steps.h"
 #include "server/client/request.h"
 

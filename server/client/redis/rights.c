@@ -5,7 +5,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "kv/glob.h"
+#include "kv/base/glob.h"
 #include "server/base/sha256.h"
 #include "server/client/redis/categories.h"
 #include "server/client/redis/command_arguments.h"
@@ -560,7 +560,7 @@ static bool may_run_on_keys(const struct rights *rights, const struct kv_call *s
     return true;
 }
 
-/* SCAN and KEYS: behind the client's pattern come those of the user (kv/call.h). */
+/* SCAN and KEYS: behind the client's pattern come those of the user (kv/op/op.h). */
 static const char *narrow(const struct rights *rights, struct command_scratch *scratch,
                           struct request *request)
 {

@@ -1,4 +1,4 @@
-/* What the users of the cluster may do: the words of kv/users.h, applied to requests.
+/* What the users of the cluster may do: the words of kv/types/acl.h, applied to requests.
  *
  * The store has the users, and clients_change_users() reads them after each change. So a node knows
  * them as they are at the entry that it has applied. What one node has allowed, another carries
@@ -10,7 +10,7 @@
  *     bits 32 to 63    the proof: by what the client has logged in */
 #pragma once
 
-#include "kv/users.h"
+#include "kv/types/acl.h"
 #include "server/client/redis/commands.h"
 
 #define RIGHTS_COMMANDS_MAX 512u
@@ -102,7 +102,7 @@ const char *rights_next(const struct rights *rights, const char *kinds, uint32_t
 /* Returns NULL, or the error if it is no name of a user. Neither names nor patterns have spaces or
  * control characters: so lists of users are lines. */
 const char *rights_check_name(const struct kv_argument *name);
-/* Turns a word of ACL SETUSER into that of kv/users.h; `size` 0: it changes nothing here. `text` has
+/* Turns a word of ACL SETUSER into that of kv/types/acl.h; `size` 0: it changes nothing here. `text` has
  * room for it and RIGHTS_WORD_SPARE more bytes. Returns NULL, or the reason, mostly in Redis's
  * words. */
 #define RIGHTS_WORD_SPARE 72u

@@ -5,7 +5,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "kv/glob.h"
+#include "kv/base/glob.h"
 #include "server/client/connection.h"
 #include "server/client/redis/command_arguments.h"
 #include "server/client/redis/subscribe.h"

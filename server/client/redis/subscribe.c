@@ -4,7 +4,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "kv/glob.h"
+#include "kv/base/glob.h"
 #include "server/base/endian.h"
 #include "server/client/connection.h"
 #include "server/client/redis/command_arguments.h"

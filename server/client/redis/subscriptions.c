@@ -5,7 +5,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "kv/glob.h"
+#include "kv/base/glob.h"
 #include "server/base/endian.h"
 #include "server/client/connection.h"
 

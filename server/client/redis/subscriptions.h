@@ -1,6 +1,6 @@
 /* What the clients of this node have subscribed to, and the messages that they are told.
  *
- * Each node applies the same messages in the same order (kv/observe.h), and tells them to its own
+ * Each node applies the same messages in the same order (kv/store/notify.h), and tells them to its own
  * clients. So every subscriber hears each message once, and all hear them in one order. A connection
  * that cannot be told everything is closed, so its client knows that it has to ask anew.
  *
@@ -11,8 +11,8 @@
  * and a turn tells some: see clients_tell_messages(). */
 #pragma once
 
-#include "kv/hash.h"
-#include "kv/observe.h"
+#include "kv/base/siphash.h"
+#include "kv/store/notify.h"
 #include "server/client/list.h"
 
 struct client;

@@ -6,7 +6,7 @@
  * on. For a member that has not connected yet, it waits some seconds. The level never falls.
  *
  * A node asks for what needs a level only after it has applied that level. Every later leader has
- * that entry too, so no older node is asked. Each opcode has its level in its row (kv/call.c).
+ * that entry too, so no older node is asked. Each opcode has its level in its row (kv/op/op.c).
  *
  * From ENTRY_LEVEL_CALLS on, each leader also records the difference between the log clock and Unix
  * time, by its own wall clock. */

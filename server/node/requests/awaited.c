@@ -4,7 +4,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "kv/hash.h"
+#include "kv/base/siphash.h"
 #include "server/base/endian.h"
 #include "server/node/state.h"
 

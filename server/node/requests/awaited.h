@@ -6,7 +6,7 @@
 #include <stdbool.h>
 #include <stdint.h>
 
-#include "kv/call.h"
+#include "kv/op/op.h"
 #include "server/base/heap.h"
 #include "server/client/list.h"
 

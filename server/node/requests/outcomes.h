@@ -1,7 +1,7 @@
 /* What became of forwarded requests whose leader was lost. No client has to ask itself: this node
  * has the log, which tells it, and its own store has the answers.
  *
- * A forwarded write has an identity in the log (kv/command.h): `client` is the number of its stream
+ * A forwarded write has an identity in the log (kv/op/record.h): `client` is the number of its stream
  * on the wire (stream.h), `sequence` its place in the stream, from 0. The leader takes the requests
  * of a stream in their order, and only in the term in which it was opened (streams.h). So:
  *
@@ -36,7 +36,7 @@
 #include <stdbool.h>
 #include <stdint.h>
 
-#include "kv/command.h"
+#include "kv/op/record.h"
 #include "server/node/requests/lane.h"
 
 struct node;

@@ -6,7 +6,7 @@
  * From then on it is a wait like others (waits.h): its time, its end and its limits are there. */
 #pragma once
 
-#include "kv/call.h"
+#include "kv/op/op.h"
 #include "server/client/client.h"
 #include "server/node/requests/awaited.h"
 #include "server/node/requests/ops.h"

@@ -3,7 +3,7 @@
  *
  * A script must see all earlier writes, and nothing may come between its reads and its writes. So
  * while scripts wait, nothing new is proposed until the whole log is applied. Then all waiting
- * scripts run in one turn, one after the other, on a draft of the store (kv/draft.h), in which each
+ * scripts run in one turn, one after the other, on a draft of the store (kv/overlay/overlay.h), in which each
  * sees the writes of the earlier ones. Their writes come first in the entry at the end of the turn,
  * and the turn's other commands follow. The entry has the same log clock as the scripts. So the
  * calls find the same state as in the draft.
@@ -20,7 +20,7 @@
  * until a read round that was opened afterwards is released. */
 #pragma once
 
-#include "kv/draft.h"
+#include "kv/overlay/overlay.h"
 #include "server/client/client.h"
 #include "server/client/redis/commands.h"
 #include "server/node/requests/ops.h"

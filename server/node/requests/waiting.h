@@ -5,8 +5,8 @@
 #include <stddef.h>
 #include <stdint.h>
 
-#include "kv/call.h"
 #include "kv/kv.h"
+#include "kv/op/op.h"
 #include "raft/raft.h"
 #include "server/client/client.h"
 #include "server/node/requests/group_commit.h"

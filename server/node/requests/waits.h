@@ -2,7 +2,7 @@
  *
  * The log knows nothing of a wait. This node tells the leader, which logs the call that takes the
  * element once there is one (wanted.h). So an idle wait costs nothing. The call has the identity of
- * the wait (kv/command.h): `client` is the number of this process, `sequence` that of the wait. All
+ * the wait (kv/op/record.h): `client` is the number of this process, `sequence` that of the wait. All
  * nodes carry it out, and this one answers its client.
  *
  * Two rules keep a wait from being served twice, and a time-out from hiding an element:
@@ -30,7 +30,7 @@
 #include <stdbool.h>
 #include <stdint.h>
 
-#include "kv/command.h"
+#include "kv/op/record.h"
 #include "server/base/buffer.h"
 #include "server/base/heap.h"
 #include "server/client/client.h"

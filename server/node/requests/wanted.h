@@ -5,7 +5,7 @@
  * that it feeds. (Scripts come first in an entry, so another one may come between.)
  *
  * That is done for the commands that add elements. All others, such as RENAME, are noticed when they
- * are applied: the store tells which keys have changed (kv/observe.h), and the leader looks whether they
+ * are applied: the store tells which keys have changed (kv/store/notify.h), and the leader looks whether they
  * have elements. It also looks when a wait begins, and when a call that it has logged has found
  * nothing. Until that is applied, the wait gets no other one.
  *
@@ -27,8 +27,8 @@
 #include <stdbool.h>
 #include <stdint.h>
 
-#include "kv/call.h"
-#include "kv/command.h"
+#include "kv/op/op.h"
+#include "kv/op/record.h"
 #include "raft/raft.h"
 #include "server/base/buffer.h"
 #include "server/client/list.h"

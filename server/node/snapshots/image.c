@@ -62,7 +62,7 @@ static void store_let_go(void *context, void *keeper)
     shared_drop(keeper);
 }
 
-/* Larger blocks get their pages from the kernel at once. Most are chunks for items (kv/slab.h),
+/* Larger blocks get their pages from the kernel at once. Most are chunks for items (kv/base/slab.h),
  * which are filled one after the other. */
 #define PREFAULT_BYTES_MIN (16u * 1024)
 
@@ -135,12 +135,12 @@ struct kv_allocator node_store_allocator_from(struct store_source *source)
  *     0      4    version: 2; 3 if the cluster's feature level allows calls in the log; 4 if it
  *                 allows databases other than 0
  *     4      4    size of the member list
- *     8      32   checksums and counters of the store (kv/image.h)
+ *     8      32   checksums and counters of the store (kv/store/image.h)
  *     40     40   identity of the cluster (entry.h)
  *     80     8    index of the entry that has the member list
  *     88     …    members in force (members.h)
- *     …      8    versions 3 and 4: Unix time minus the log clock, ms (kv/image.h)
- *     …      16   version 4: the last change: its entry, and its place there (kv/changes.h) */
+ *     …      8    versions 3 and 4: Unix time minus the log clock, ms (kv/store/image.h)
+ *     …      16   version 4: the last change: its entry, and its place there (kv/store/change_feed.h) */
 enum {
     AT_VERSION = 0,
     AT_MEMBERS_SIZE = 4,

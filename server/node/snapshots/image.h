@@ -8,8 +8,8 @@
  * These functions work without a node. */
 #pragma once
 
-#include "kv/image.h"
 #include "kv/kv.h"
+#include "kv/store/image.h"
 #include "server/base/error.h"
 #include "server/base/steps.h"
 #include "server/entry.h"

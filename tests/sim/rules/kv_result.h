@@ -2,8 +2,8 @@
  * a model. */
 #pragma once
 
-#include "kv/call.h"
-#include "kv/kv_state.h"
+#include "kv/op/op.h"
+#include "kv/store/state.h"
 
 enum kv_status { KV_OK, KV_NOT_FOUND, KV_VERSION_DIFFERS };
 

@@ -1,4 +1,4 @@
-/* Calls in the ledger (kv/call.h). Clients make a few of them, alone or between MULTI and EXEC; leaders make one by
+/* Calls in the ledger (kv/op/op.h). Clients make a few of them, alone or between MULTI and EXEC; leaders make one by
  * themselves. Each is applied to the reference as it is, and to the shadow as the commands that mean the same.
  *
  * A transaction is known by the values that it writes, as a command is. (A script that only deletes names a second key,
@@ -7,7 +7,7 @@
 #include <inttypes.h>
 #include <string.h>
 
-#include "kv/call.h"
+#include "kv/op/op.h"
 #include "tests/sim/rules/oracle_state.h"
 
 /* A call as the operation that a client asks for. */

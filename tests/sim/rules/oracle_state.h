@@ -17,7 +17,7 @@
 #pragma once
 
 #include "kv/kv.h"
-#include "kv/observe.h"
+#include "kv/store/notify.h"
 #include "tests/sim/machine/memory.h"
 #include "tests/sim/machine/timeline.h"
 #include "tests/sim/rules/oracle.h"

@@ -7,7 +7,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "kv/bytes.h"
+#include "kv/base/bytes.h"
 #include "server/base/buffer.h"
 #include "server/client/redis/resp.h"
 #include "tests/sim/clients/resp_words.h"

@@ -15,8 +15,8 @@
 #include <stddef.h>
 #include <stdint.h>
 
-#include "kv/command.h"
 #include "kv/kv.h"
+#include "kv/op/record.h"
 #include "tests/sim/rules/kv_result.h"
 
 struct shadow; /* opaque */

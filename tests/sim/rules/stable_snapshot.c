@@ -3,10 +3,10 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "kv/collection.h"
-#include "kv/digest.h"
-#include "kv/image.h"
-#include "kv/parts.h"
+#include "kv/collection/collection.h"
+#include "kv/store/chunk_hash.h"
+#include "kv/store/digest.h"
+#include "kv/store/image.h"
 #include "server/base/endian.h"
 #include "server/node/snapshots/image.h"
 #include "server/storage/snapshots/format.h"
@@ -38,7 +38,7 @@ static const char *take_blocks(const uint8_t *bytes, size_t size, uint8_t *conte
     return walk.is_complete ? NULL : "it has no footer";
 }
 
-/* What the digest of a store is made of (kv/digest.h), so that it comes from the items alone. A store of its
+/* What the digest of a store is made of (kv/store/digest.h), so that it comes from the items alone. A store of its
  * own for each of the thousands of snapshots that a run makes would take a third of its time. */
 struct sums {
     uint8_t hash_key[KV_HASH_KEY_SIZE];
@@ -120,7 +120,7 @@ static const char *take_item(const uint8_t *bytes, size_t size, size_t *at, stru
     return NULL;
 }
 
-/* A large collection of which parts are still to come (kv/image.h). */
+/* A large collection of which parts are still to come (kv/store/image.h). */
 struct large {
     struct kv_item item;
     uint64_t count, left;

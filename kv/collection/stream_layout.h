@@ -1,0 +1,51 @@
+/* Streams: what the elements of the collection mean that a stream is (kv/collection/collection.h). They are in
+ * the order of the bytes of their names:
+ *
+ *     name                 value
+ *     00                   what the stream knows beyond its entries (kv/types/stream.h); without
+ *                          this element, all of it is 0
+ *     01 name              group: its number, last id (2 numbers), entries read + 1 (0: unknown)
+ *     02 group name        consumer: its number; when it was seen, and when it got an entry + 1
+ *     03 group id          a pending entry: consumer, when it was delivered, how often
+ *     04 consumer id       the same for each consumer; no value
+ *     05 consumer          its name
+ *     06 number            1 to STREAM_SETS_MAX: names of fields, which entries share
+ *     id                   an entry: fields and values, one after the other, each a string as
+ *                          element_encode() writes it; or f1, the number of the names in one byte,
+ *                          and the values
+ *
+ * Groups and consumers have numbers, of which the stream never gives one twice. An id is two
+ * numbers. A number is 0x10 plus the size of what follows: its bytes, the highest first, without
+ * leading zeros. So the bytes have the order of the numbers, entries come last, and those that are
+ * added fill pages whole. Times are in Unix ms.
+ *
+ * All that is asked of a stream is a count or a range of elements, in O(log n). */
+#pragma once
+
+#include <stdbool.h>
+#include <stdint.h>
+
+#include "kv/collection/collection.h"
+
+enum stream_part {
+    STREAM_HEAD,
+    STREAM_GROUP,
+    STREAM_CONSUMER,
+    STREAM_PENDING, /* of a group */
+    STREAM_OWNED,   /* by a consumer */
+    STREAM_CALLED,
+    STREAM_NAMES,
+    STREAM_ENTRY = 0x10,
+};
+
+#define STREAM_NUMBER_MAX 9u /* bytes */
+#define STREAM_SHARED 0xf1u  /* no string begins so */
+#define STREAM_SETS_MAX 16u
+
+/* Writes numbers, and returns their size. */
+uint32_t stream_put(const uint64_t *numbers, uint32_t count, uint8_t *bytes);
+/* Reads as many numbers, and returns their size; 0 if there are not so many. */
+uint32_t stream_take(const struct kv_argument *bytes, uint64_t *numbers, uint32_t count);
+
+/* Whether an element from a file can be one of a stream. It may still contradict others. */
+bool stream_is_proper(const struct element *element);

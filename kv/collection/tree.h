@@ -1,0 +1,136 @@
+/* The tree under a large collection (kv/collection/collection.h): a B+ tree of pages (kv/collection/pages.h) that counts.
+ *
+ * Elements have places, from 0 on. Trees with an order also find the spot of a name. An element is one
+ * or two strings: its name, and a value.
+ *
+ *     BY_PLACE   as the caller puts them
+ *     BY_NAME    by the hash of the name, then by its bytes
+ *     BY_SCORE   by the value, which is a number of 8 bytes, then by the bytes of the name
+ *     BY_BYTES   by the bytes of the name
+ *
+ * Each branch has the sums of all elements below it, so that they cost nothing at the root, and a
+ * million elements can be cut out in a few steps:
+ *
+ *     count    elements
+ *     bytes    their size in packed form
+ *     key      of the first element: the hash, the number or the first 8 bytes by which it is ordered
+ *     digest   of their content and, BY_PLACE, their order. It does not depend on the borders of
+ *              pages: a sum of hashes; BY_PLACE, that of the i-th times the i-th power of a secret
+ *              odd number. There `key` is the power that the next element would have
+ *
+ * A page that overflows is cut in two halves, but for what is added at either end of the tree: it
+ * gets a page of its own, so that queues, logs and loading fill pages whole. A page that falls
+ * below a quarter is joined with a neighbour if both fit one page. */
+#pragma once
+
+#include "kv/collection/pages.h"
+
+enum tree_order { BY_PLACE, BY_NAME, BY_SCORE, BY_BYTES };
+
+struct tree {
+    struct pages *pages;
+    enum tree_order order;
+    uint32_t strings;   /* of an element: 1 or 2 */
+    bool has_no_digest; /* it is 0, which saves hashing */
+    struct branch root; /* held by whoever has the tree */
+    uint32_t longest; /* packed size of any element that was written for it; no part of the state */
+};
+
+/* Each level takes several times as many changes as the one below: this many are never reached. */
+#define TREE_LEVELS_MAX 32
+
+/* The way to a place: good until the tree changes, whoever holds it meanwhile. */
+struct tree_spot {
+    uint8_t steps[TREE_LEVELS_MAX]; /* by the level of a page: which of its branches */
+    uint32_t passed, offset;        /* in the leaf: the elements before it, and their size */
+};
+
+/* Gives a tree that holds no page the root of no elements. */
+void tree_empty(struct tree *tree);
+
+/* An element for a page. It belongs to the tree that it is then put into. */
+struct tree_element {
+    uint8_t bytes[2 * STRING_IN_PAGE_MAX];
+    uint32_t size;
+    bool has_strings; /* see struct page */
+};
+/* `strings` may point into any page, since nothing moves. */
+void tree_write(struct tree *tree, const struct kv_argument *strings, struct tree_element *element);
+
+/* Replaces `removed` elements from place `from` on by `element`, or by nothing if it is NULL. */
+void tree_replace(struct tree *tree, uint32_t from, uint32_t removed,
+                  const struct tree_element *element);
+/* The same for one element or none at a spot, which saves a second search. Not BY_PLACE. */
+void tree_replace_at(struct tree *tree, const struct tree_spot *spot, bool removes,
+                     const struct tree_element *element);
+
+/* Gives the element at `found`, which tree_find() has returned, a value as long as it has now. Returns
+ * false, and does nothing, if others may hold its page. For trees without order by value and without
+ * digest: no sum changes. */
+bool tree_set_value(struct tree *tree, const uint8_t *found, const struct kv_argument *value);
+
+/* To build a tree from elements that come in its order, append them to an empty one: whole pages at a
+ * time cost much less than single elements.
+ *
+ *     struct tree_tail tail = { 0 };
+ *     while (…)
+ *         is_right = tree_append(&tree, &tail, strings);
+ *     tree_append_rest(&tree, &tail); */
+struct tree_tail {
+    uint8_t bytes[PAGE_SIZE_MAX]; /* elements that are not in the tree yet */
+    uint32_t size;
+    bool has_strings;
+    /* The last element, once there is one: still in `bytes`, and its key. */
+    bool has_last;
+    uint32_t last;
+    uint64_t key;
+};
+/* Returns false, and does nothing, if the element does not come after all others. */
+bool tree_append(struct tree *tree, struct tree_tail *tail, const struct kv_argument *strings);
+void tree_append_rest(struct tree *tree, struct tree_tail *tail);
+
+/* A point between elements: before the element with this key and name; or after it, if `is_after`.
+ * Without a name: before or after all with this key. */
+struct tree_point {
+    uint64_t key;
+    const struct kv_argument *name; /* or NULL */
+    bool is_after;
+};
+/* The key of elements with this name; BY_NAME and BY_BYTES. */
+uint64_t tree_name_key(const struct tree *tree, const struct kv_argument *name);
+/* The order of elements with the same key, like memcmp(). */
+int tree_compare_names(const struct kv_argument *a, const struct kv_argument *b);
+/* Finds the spot of a point. Returns where the next element is if it has the point's key and name,
+ * otherwise NULL. */
+const uint8_t *tree_find(const struct tree *tree, const struct tree_point *point,
+                         struct tree_spot *spot);
+/* The same for elements that stand one after the other at `bytes`, in the tree's order. */
+const uint8_t *tree_find_in(const struct tree *tree, const uint8_t *bytes, uint32_t size,
+                            const struct tree_point *point, struct tree_spot *spot);
+/* The number of elements before a spot. */
+uint32_t tree_place(const struct tree *tree, const struct tree_spot *spot);
+
+/* The leaf with the element at `place`, which must exist. */
+struct tree_leaf {
+    const uint8_t *bytes;
+    uint32_t size;
+    uint32_t first;  /* the place of its first element */
+    uint64_t before; /* the packed size of all elements before that */
+};
+struct tree_leaf tree_leaf(const struct tree *tree, uint32_t place);
+
+/* Where the element at `place` begins. */
+const uint8_t *tree_at(const struct tree *tree, uint32_t place);
+
+/* Where each of the elements in `bytes` begins: those of a leaf, or packed ones. Returns their
+ * number, at most PAGE_SIZE_MAX. */
+uint32_t tree_offsets(const struct tree *tree, const uint8_t *bytes, uint32_t size,
+                      uint16_t *offsets);
+
+/* Reads the one or two strings of the element at `bytes`, and returns its size. */
+uint32_t tree_read(const struct tree *tree, const uint8_t *bytes, struct kv_argument *strings);
+static inline uint32_t tree_size(const struct tree *tree, const uint8_t *bytes)
+{
+    const uint32_t size = string_size(bytes);
+    return tree->strings == 1 ? size : size + string_size(bytes + size);
+}

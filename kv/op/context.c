@@ -1,0 +1,270 @@
+#include "kv/op/context.h"
+
+#include <assert.h>
+#include <string.h>
+
+#include "kv/op/work.h"
+
+void job_arguments(const struct job *job, struct kv_argument *arguments, uint32_t count)
+{
+    size_t offset = 0;
+    assert(count <= job->call->count);
+    for (uint32_t i = 0; i < count; i++)
+        (void)kv_call_next(job->call, &offset, &arguments[i]);
+}
+
+void job_tell_answer(const struct job *job, const struct kv_answer *answer)
+{
+    if (job->listener != NULL)
+        job->listener->tell(job->listener->context, answer);
+}
+
+void job_tell(const struct job *job, enum kv_answer_type type)
+{
+    const struct kv_answer answer = { .type = type };
+    job_tell_answer(job, &answer);
+}
+
+void job_tell_number(const struct job *job, int64_t number)
+{
+    const struct kv_answer answer = { .type = KV_ANSWER_NUMBER, .number = number };
+    job_tell_answer(job, &answer);
+}
+
+void job_tell_array(const struct job *job, uint32_t count)
+{
+    const struct kv_answer answer = { .type = KV_ANSWER_ARRAY, .number = count };
+    job_tell_answer(job, &answer);
+}
+
+void job_tell_bytes(const struct job *job, const uint8_t *bytes, uint32_t size)
+{
+    const struct kv_answer answer = { .type = KV_ANSWER_BYTES, .bytes = bytes, .size = size };
+    job_tell_answer(job, &answer);
+}
+
+void job_tell_word(const struct job *job, const char *word)
+{
+    const struct kv_answer answer = {
+        .type = KV_ANSWER_WORD,
+        .bytes = (const uint8_t *)word,
+        .size = (uint32_t)strlen(word),
+    };
+    job_tell_answer(job, &answer);
+}
+
+void job_tell_error(const struct job *job, enum kv_error error)
+{
+    const struct kv_answer answer = { .type = KV_ANSWER_ERROR, .error = error };
+    job_tell_answer(job, &answer);
+}
+
+void job_tell_value(const struct job *job, const struct kv_item *item)
+{
+    const struct kv_answer answer = {
+        .type = KV_ANSWER_BYTES,
+        .bytes = item->value,
+        .size = item->value_size,
+        .keeper = item->keeper,
+    };
+    job_tell_answer(job, &answer);
+}
+
+/* Gets the item at `found->place`. Returns false if there is none or it is dead. */
+static bool look(const struct kv *kv, struct found *found)
+{
+    const struct place *place = &found->place;
+
+    if (place->link != NULL) {
+        found->item = kv_item_at(kv, *place->link);
+        if (found->item.expires_ms == 0 || found->item.expires_ms > kv->store->clock_ms)
+            return true;
+    }
+    found->item = (struct kv_item){
+        .key = place->key,
+        .key_size = place->key_size,
+        .value = (const uint8_t *)"",
+    };
+    return false;
+}
+
+bool job_find(const struct kv *kv, const struct kv_argument *key, struct found *found)
+{
+    kv_step(kv, key->size);
+    found->place = kv_find_place(kv, key->bytes, key->size);
+    return look(kv, found);
+}
+
+struct place job_first_place(const struct kv *kv, const struct job *job)
+{
+    struct kv_argument key = { 0 };
+
+    job_arguments(job, &key, 1);
+    return kv_find_key(kv, &(struct kv_key){ key.bytes, key.size, job->call->database,
+                                             job->call->slot, job->call->key_hash });
+}
+
+bool job_find_first(const struct kv *kv, const struct job *job, struct found *found)
+{
+    if (job->first != NULL) {
+        *found = *job->first;
+        return found->item.version != 0;
+    }
+    found->place = job_first_place(kv, job);
+    return look(kv, found);
+}
+
+static void prefetch(const struct kv *kv, const struct kv_call *call, uint32_t group, size_t offset)
+{
+    struct kv_key keys[KV_PREFETCH_MAX];
+    struct kv_argument argument;
+    uint32_t count = 0;
+
+    for (uint32_t i = 0; count < KV_PREFETCH_MAX && kv_call_next(call, &offset, &argument); i++)
+        if (i % group == 0)
+            keys[count++] =
+                (struct kv_key){ argument.bytes, argument.size, .database = call->database };
+    kv_prefetch(kv, keys, count);
+    if (call->opcode < KV_CALL_GET)
+        kv_prefetch_growth(kv, keys, count);
+}
+
+bool job_next_key(const struct kv *kv, const struct kv_call *call, uint32_t group,
+                  struct keys *keys, struct kv_argument *key)
+{
+    if (keys->count++ % KV_PREFETCH_MAX == 0)
+        prefetch(kv, call, group, keys->offset);
+    return kv_call_next(call, &keys->offset, key);
+}
+
+/* These are Redis's rules. A position before the start counts as the start, so 0 to -100 of "abc"
+ * is "a". But -100 to -200 is empty if `is_strict`. */
+struct range job_range(const struct kv_call *call, uint64_t total, bool is_strict)
+{
+    int64_t size = (int64_t)total; /* at most the bits of a value: cannot overflow */
+    int64_t from = call->numbers[0], to = call->numbers[1];
+
+    if (is_strict && from < 0 && to < 0 && from > to)
+        return (struct range){ 0, 0 };
+    from = from < 0 ? from + size : from;
+    to = to < 0 ? to + size : to;
+    from = from < 0 ? 0 : from;
+    to = to < 0 ? 0 : to;
+    to = to >= size ? size - 1 : to;
+    if (from > to)
+        return (struct range){ 0, 0 };
+    return (struct range){ (uint64_t)from, (uint64_t)(to - from) + 1 };
+}
+
+bool job_is_too_long(const struct job *job, uint64_t size)
+{
+    if (size <= job->call->value_max)
+        return false;
+    job_tell_error(job, KV_TOO_LONG);
+    return true;
+}
+
+bool job_may_stretch(const struct kv *kv, const struct job *job, uint64_t old_size, uint64_t size)
+{
+    const uint64_t written = job_has(job, KV_IN_PARTS) ? size - old_size : size;
+
+    return !job_is_too_long(job, size) && work_take(kv, job, written * WORK_BYTE);
+}
+
+void job_write(struct kv *kv, struct place *place, const struct content *content)
+{
+    if (kv->store->observed != NULL)
+        observe_write(kv, place);
+    const struct kv_item item = {
+        .key = place->key,
+        .value = content->value,
+        .key_size = place->key_size,
+        .value_size = content->size,
+        .version = ++kv->store->last_version,
+        .expires_ms = content->expires_ms,
+    };
+    kv_write_item(kv, place, &item);
+}
+
+/* Copies the value first, since items move when one is added, or gets or loses an expiry. */
+void job_write_copy(struct kv *kv, struct place *place, const struct kv_item *from,
+                    uint64_t expires_ms)
+{
+    uint8_t *value = job_scratch(kv, from->value_size);
+    const struct collection_value collection = kv_collection_of(from);
+    struct kv_item item = *from;
+
+    if (kv->store->observed != NULL)
+        observe_write(kv, place);
+    collection_hold(kv->items.pages, &collection);
+    memcpy(value, from->value, from->value_size);
+    kv_step(kv, from->value_size);
+    item.key = place->key;
+    item.key_size = place->key_size;
+    item.value = value;
+    item.version = ++kv->store->last_version;
+    item.expires_ms = expires_ms;
+    item.in_parts = false;
+    kv_write_item(kv, place, &item);
+    job_scratch_release(kv, value, from->value_size);
+}
+
+void job_remove(struct kv *kv, struct place *place)
+{
+    if (kv->store->observed != NULL)
+        observe_removal(kv, place);
+    kv_remove_key(kv, place);
+}
+
+uint8_t *job_scratch(struct kv *kv, size_t size)
+{
+    return (uint8_t *)memory_alloc(&kv->memory, size + (size == 0));
+}
+
+void job_scratch_release(struct kv *kv, uint8_t *bytes, size_t size)
+{
+    memory_release(&kv->memory, bytes, size + (size == 0));
+}
+
+static void change_in_place(struct kv *kv, struct found *old, const struct item_change *value,
+                            uint64_t expires_ms)
+{
+    if (kv->store->observed != NULL)
+        observe_write(kv, &old->place);
+    const struct kv_change change = { *value, ++kv->store->last_version, expires_ms };
+    kv_change_item(kv, &old->place, &change);
+}
+
+uint32_t job_write_part(struct kv *kv, const struct job *job, struct found *old, uint64_t offset,
+                        const struct kv_argument *bytes)
+{
+    const uint32_t old_size = old->item.value_size;
+    uint64_t size = offset + bytes->size > old_size ? offset + bytes->size : old_size;
+
+    if (job_has(job, KV_IN_PARTS) && old_size > PART_SIZE) {
+        const struct item_change value = { bytes->bytes, offset, bytes->size, (uint32_t)size };
+        change_in_place(kv, old, &value, old->item.expires_ms);
+        return (uint32_t)size;
+    }
+    uint8_t *value = job_scratch(kv, size);
+    if (old_size > 0)
+        memcpy(value, old->item.value, old_size);
+    memset(value + old_size, 0, size - old_size);
+    if (bytes->size > 0)
+        memcpy(value + offset, bytes->bytes, bytes->size);
+    kv_step(kv, size);
+    const struct content content = { value, (uint32_t)size, old->item.expires_ms };
+    job_write(kv, &old->place, &content);
+    job_scratch_release(kv, value, size);
+    return (uint32_t)size;
+}
+
+void job_write_expiry(struct kv *kv, struct found *found, uint64_t expires_ms)
+{
+    const struct item_change same = { .value_size = found->item.value_size };
+
+    if (found->item.value_size > PART_SIZE)
+        change_in_place(kv, found, &same, expires_ms);
+    else
+        job_write_copy(kv, &found->place, &found->item, expires_ms);
+}

@@ -1,0 +1,691 @@
+/* Calls: what a log entry can ask of the store beyond set, cas and delete. Most calls read, change
+ * and write a key in one step. So every node carries them out when it applies the entry, in the
+ * order of the log.
+ *
+ * A call is the value of a command of type KV_CALL, whose other fields are 0. Like the bytes of all
+ * commands, its bytes never change:
+ *
+ *     offset size
+ *     0      2    opcode (enum kv_opcode)
+ *     2      2    options (KV_IF_ABSENT, …) that the opcode allows
+ *     4      4    value limit: a call that would make a longer value answers KV_TOO_LONG and
+ *                 changes nothing. It is part of the call because each node has its own limits, and
+ *                 all must agree. It does not apply to values that are only renamed, copied or
+ *                 given another expiry
+ *     8      8    first number, signed; 0 if the opcode does not use it
+ *     16     8    second number, the same
+ *     24     4    number of arguments
+ *     28     4    number of the database: 0 to KV_DATABASES - 1
+ *     32     …    the arguments, one after the other: 4 bytes of size, then the bytes
+ *
+ * Numbers are little-endian. A call has up to KV_CALL_SIZE_MAX bytes. Everything that can be checked
+ * without the store is checked before a call enters the log: its arguments, options and numbers.
+ * kv_call_is_proper() is that check, and each node makes it for every call that it adds to its log.
+ *
+ * Every change gives a key a new version, also a change of its expiry only. Dead keys count as
+ * missing. Expiries are in the log clock. Unix times are converted with the difference from the
+ * last KV_CALL_SET_UNIX_TIME. An expiry in the past deletes the key. Only KV_CALL_EXPIRE accepts a
+ * time of 0 or less. The other calls answer it with KV_BAD_TIME, except that KV_CALL_GET_EXPIRE
+ * answers null if the key does not exist.
+ *
+ * To add a call, write its opcode here, a row in op.c, its function, and its twin in the tests
+ * (tests/unit/kv_twin_call.c). Its row has the feature level of the coming release, which keeps it
+ * from older nodes. */
+#pragma once
+
+#include <stdbool.h>
+#include <stddef.h>
+#include <stdint.h>
+#include <string.h>
+
+#include "kv/base/bytes.h"
+#include "kv/kv.h"
+
+#define KV_CALL_HEADER_SIZE 32
+/* Below feature level 5, a call has at most this many kv_call_words(), and KV_VALUE_SIZE_MAX bytes. */
+#define KV_CALL_ARGUMENTS_MAX 65536u
+
+/* The calls, as "arguments; numbers; options -> answer":
+ *
+ *     SET            key value; time; IF_ABSENT IF_PRESENT WITH_OLD KEEP_EXPIRY -> OK; null if the
+ *                    condition does not hold; WITH_OLD: the old value or null, in both cases
+ *     SET_MANY       (key value)…; ; IF_ABSENT (sets all or none) -> OK; IF_ABSENT: 1 or 0
+ *     DELETE         key…; ; WITH_OLD (one key only) -> number of deleted keys; WITH_OLD: the old
+ *                    value or null
+ *     APPEND         key bytes -> the new length
+ *     SET_RANGE      key bytes; offset -> the new length. Empty bytes change nothing
+ *     ADD            key; number to add -> the sum
+ *     ADD_DECIMAL    key decimal (kv/base/decimal.h) -> the sum, as bytes
+ *     EXPIRE         key; time; IF_ABSENT IF_PRESENT (of an expiry) IF_LATER IF_EARLIER -> 1 or 0
+ *     PERSIST        key -> 1 if it had an expiry, else 0
+ *     GET_EXPIRE     key; time or AT_NEVER -> its value or null
+ *     RENAME         key new-key; ; IF_ABSENT (of new-key) -> OK; IF_ABSENT: 1 or 0
+ *     COPY           key new-key; database of new-key with TO_GIVEN; IF_ABSENT -> 1 or 0
+ *     MOVE           key new-key; database of new-key -> 1; 0: no such key, or new-key exists
+ *     SET_BIT        key; offset, 0 or 1 -> the old bit. Setting a bit to its old value changes
+ *                    nothing
+ *     COMBINE_BITS   to key…; enum kv_combination -> the new length of `to`. Shorter values are
+ *                    padded with zeros
+ *     CHANGE_FIELDS  key field… (kv/types/bitfield.h) -> array: the value of each field after the change,
+ *                    or before it for KV_FIELD_SET; null: the field was not changed
+ *     CLEAR          ; 1: in all databases -> OK. Deletes all keys
+ *     SWAP           ; two databases -> OK. Exchanges their keys
+ *     SET_VERSION    key value; time, expected version (0: no such key) -> the new version
+ *     TOGETHER       (key version)… call…; number of keys -> array of the calls' answers; null
+ *                    array if a key has another version (8 bytes; 0: no such key; a ninth byte:
+ *                    the key's database, unless 0)
+ *     SET_UNIX_TIME  ; Unix time minus the log clock, ms -> OK
+ *     SET_USER       name word… (kv/types/acl.h) -> OK
+ *     DELETE_USERS   name… -> how many there were
+ *
+ * Of hashes and sets. These have the names of Redis's commands, which they carry out:
+ *
+ *     HSET           key (field value)…; ; IF_ABSENT (each on its own) AS_WORD -> how many fields
+ *                    are new; AS_WORD: OK
+ *     HDEL           key field… -> how many there were
+ *     HINCRBY        key field; number to add -> the sum
+ *     HINCRBYFLOAT   key field decimal -> the sum, as bytes
+ *     SADD           key member… -> how many are new
+ *     SREM           key member… -> how many there were
+ *     SPOP           key; a random number, how many with TO_GIVEN -> set of the members that were
+ *                    removed; without TO_GIVEN: a member or null
+ *     SMOVE          key key member -> 1; 0: the first set does not have it
+ *     SSTORE         to key…; enum kv_set_combination -> the number of members of `to`
+ *
+ * Of lists. AT_RIGHT: about the end of the list, otherwise about its start:
+ *
+ *     LPUSH          key element…; time of a new key; AT_RIGHT IF_PRESENT, time -> the new length
+ *     LPOP           key; 0, how many with TO_GIVEN; AT_RIGHT -> array or null array; without
+ *                    TO_GIVEN: an element or null
+ *     LMPOP          key…; 0, how many with TO_GIVEN; AT_RIGHT -> array: the first key with
+ *                    elements, array of them; without TO_GIVEN: key, element; null array: none has
+ *                    any
+ *     LMOVE          key key; ; AT_RIGHT TO_RIGHT -> the element or null
+ *     LSET           key element; place (negative: from the end) -> OK
+ *     LINSERT        key wanted element; ; AT_RIGHT (of the first that is wanted) -> the new
+ *                    length; 0: no such key; -1: no such element
+ *     LREM           key element; how many (0: all; negative: from the end) -> how many there were
+ *     LTRIM          key; from, to -> OK
+ *
+ * Of sorted sets. A score is the 8 bytes of a double. AT_RIGHT: from the highest score down. A
+ * range is two numbers and two arguments:
+ *
+ *                    ranks, from and to (negative: from the end); empty arguments
+ *     BY_SCORE       how many to leave out, how many then (negative: all); two scores, each with a
+ *                    byte more: 1: without this score
+ *     BY_NAME        the same numbers; two names behind "[" or, if left out, "("; or "-" or "+"
+ *
+ *     ZADD           key (score member)…; time of a new key; IF_ABSENT IF_PRESENT IF_LATER (higher) IF_EARLIER
+ *                    (lower) COUNT_CHANGED ADD_SCORE (one pair only) -> how many are new, or
+ *                    changed too; ADD_SCORE: the new score or null
+ *     ZREM           key member… -> how many there were
+ *     ZPOP           key; 0, how many with TO_GIVEN; AT_RIGHT -> pairs; without TO_GIVEN: array of
+ *                    a member and its score
+ *     ZMPOP          as LMPOP, with pairs; without TO_GIVEN: key, member, score
+ *     ZREMRANGE      key and a range -> how many there were
+ *     ZRANGESTORE    to key and a range; ; AT_RIGHT -> how many
+ *     ZSTORE         to "" (key weight)…; enum kv_set_combination, enum kv_aggregate -> the number
+ *                    of members of `to`. The keys may be sets: their members have the score 1
+ *
+ * Of streams. An id is 16 bytes: two numbers. Trimming removes the first entries: with TO_GIVEN, all
+ * but as many as the first number says; otherwise those before the least id, unless that is empty.
+ * The second number is the most to remove; 0: all of them. Times are those of the log:
+ *
+ *     XADD           key id least-id (field value)…; how many to keep, at most to remove; TO_GIVEN
+ *                    IF_PRESENT (the key) -> the new id, or null. The id may have its first number
+ *                    alone, or be empty: then it is made up, from the log clock if need be
+ *     XTRIM          key least-id; the same -> how many were removed
+ *     XDEL           key id… -> how many there were
+ *     XGROUP         key group id-or-consumer; enum kv_group_action, entries read + 1 (0: unknown);
+ *                    MAKE_STREAM -> OK; of consumers: 1 or 0, how many entries were pending. An
+ *                    empty id: the last one
+ *     XREADGROUP     (key id group consumer)…; how many of each (0: all, but of entries that were
+ *                    not read as many as kv/types/stream_read_group.c says); NO_PENDING
+ *                    -> as XREAD:
+ *                    without an id, entries that the group has not read; otherwise those that the
+ *                    consumer has got after it and not acknowledged. Null for such as have gone
+ *     XACK           key group id… -> how many were pending
+ *     XCLAIM         key group consumer (time id) id…; idle for at least ms, times delivered + 1
+ *                    (0: as it is); AT_FROM_NOW (ms ago) AT_UNIX FORCE ONLY_IDS -> array of the
+ *                    entries that the consumer has now. The group has read up to the first id
+ *     XAUTOCLAIM     key group consumer id; idle for at least ms, how many; ONLY_IDS -> array: the
+ *                    id to go on with, the same array, array of ids of entries that have gone
+ *     XSETID         key id id; how many entries there ever were, with TO_GIVEN -> OK. The last id
+ *                    that was given, and the highest that was deleted; empty: as it is
+ *
+ * A call that changes nothing, and yet is in the log, so that all nodes tell it in one order:
+ *
+ *     PUBLISH        channel message; 1: a sharded channel -> KV_FORM_SUBSCRIBERS
+ *
+ * Calls that change nothing. The log has them only within KV_CALL_TOGETHER:
+ *
+ *     GET            key -> value or null
+ *     GET_MANY       key… -> array; null also for values that are not strings
+ *     LENGTH         key -> length of its value; 0: no such key
+ *     GET_RANGE      key; from, to (bytes; negative: from the end) -> that part of the value
+ *     EXISTS         key… -> how many exist. A key that is named twice counts twice
+ *     EXPIRY         key; ; AT_UNIX IN_SECONDS -> ms until it expires; AT_UNIX: the Unix time; -1:
+ *                    never; -2: no such key
+ *     TYPE           key -> the word string, hash, set, or none
+ *     GET_BIT        key; offset -> 0 or 1
+ *     COUNT_BITS     key; from, to; IN_BITS -> how many bits are 1
+ *     FIND_BIT       key wanted (1 byte: 0 or 1); from, to; IN_BITS TO_GIVEN -> offset of the first
+ *                    such bit; -1: none
+ *     GET_FIELDS     key field… -> array of numbers
+ *     COMMON         key key; shortest match, enum kv_common -> what both values have in common
+ *                    (kv/types/lcs.c)
+ *     KEYS           -> the number of keys, dead keys that are not yet freed included
+ *     RANDOM         ; a random number -> a key or null
+ *     SCAN           [pattern…] (the first one, and one of the others); cursor, about how many; NO_STRINGS OF_TYPE -> array: cursor as
+ *                    bytes, array of keys
+ *     FIND           pattern… (as SCAN) -> array of keys. SCAN does the same in parts
+ *     VERSION        key… -> array of their versions; 0: no such key
+ *     GET_VERSION    key -> array: value, version, ms left (-1: never expires); null: no such key
+ *     ENCODING       key -> Redis's name for the encoding: int, embstr or raw; null: no such key
+ *     MEMORY         key -> about how many bytes it takes; null: no such key
+ *     SAY            bytes; ; AS_WORD AS_ERROR -> the same bytes: the answer to a PING, or an error
+ *                    message, among those of other calls
+ *
+ *     HGET           key field -> value or null
+ *     HMGET          key field… -> array of the same
+ *     HGETALL        key; ; ONLY_NAMES ONLY_VALUES -> map; with an option: array
+ *     HLEN           key -> the number of fields
+ *     HSTRLEN        key field -> length of its value; 0: no such field
+ *     HEXISTS        key field -> 1 or 0
+ *     HRANDFIELD     key; a random number, how many with TO_GIVEN (negative: with repetitions);
+ *                    WITH_VALUES -> array of fields or pairs; without TO_GIVEN: a field or null
+ *     HSCAN          key [pattern]; cursor, about how many -> array: cursor as bytes, array of
+ *                    fields and values. What is there all the time is visited once or more
+ *     SISMEMBER      key member -> 1 or 0
+ *     SMISMEMBER     key member… -> array of the same
+ *     SMEMBERS       key -> set
+ *     SCARD          key -> the number of members
+ *     SRANDMEMBER    as HRANDFIELD
+ *     SSCAN          as HSCAN, of members
+ *     SCOMBINE       key…; enum kv_set_combination -> set
+ *     SINTERCARD     key…; stop at this number (0: never) -> how many members all of them have
+ *     LLEN           key -> the number of elements
+ *     LINDEX         key; place -> the element or null
+ *     LRANGE         key; from, to -> array of elements
+ *     LPOS           key element [8 bytes: how many to look at]; which one (negative: from the
+ *                    end), how many (0: all) with TO_GIVEN -> array of places; without TO_GIVEN: a
+ *                    place or null
+ *     ZCARD          key -> the number of members
+ *     ZSCORE         key member -> its score or null
+ *     ZMSCORE        key member… -> array of the same
+ *     ZRANK          key member; ; AT_RIGHT -> its rank or null
+ *     ZCOUNT         key and a range -> how many
+ *     ZRANGE         key and a range; ; AT_RIGHT WITH_VALUES -> array of members or pairs
+ *     ZRANDMEMBER    as HRANDFIELD
+ *     ZSCAN          as HSCAN, of members and scores
+ *     ZCOMBINE       (key weight)…; as ZSTORE; WITH_VALUES -> array of members or pairs
+ *     ZINTERCARD     as SINTERCARD
+ *     XLEN           key -> the number of entries
+ *     XRANGE         key id id; how many (negative: all); AT_RIGHT (from the last one) -> array of
+ *                    entries: each an array of its id and an array of fields and values
+ *     XREAD          (key id)…; how many of each (0: all); OR_IDS -> streams: a key and its entries after
+ *                    the id, or null array. An id of 1 byte: the last entry; an empty one: none
+ *     XINFO          key [group]; enum kv_stream_info, how many of each (0: all) -> maps: Redis's
+ *                    names, and what is known of the stream, its groups or their consumers
+ *     XPENDING       key group [id id [consumer]]; how many, idle for at least ms -> array of
+ *                    pending entries between the ids; without them: how many there are, the first,
+ *                    the last, and how many each consumer has */
+enum kv_opcode {
+    KV_CALL_SET = 1,
+    KV_CALL_SET_MANY = 2,
+    KV_CALL_DELETE = 3,
+    KV_CALL_APPEND = 4,
+    KV_CALL_SET_RANGE = 5,
+    KV_CALL_ADD = 6,
+    KV_CALL_ADD_DECIMAL = 7,
+    KV_CALL_EXPIRE = 8,
+    KV_CALL_PERSIST = 9,
+    KV_CALL_GET_EXPIRE = 10,
+    KV_CALL_RENAME = 11,
+    KV_CALL_COPY = 12,
+    KV_CALL_SET_BIT = 13,
+    KV_CALL_CLEAR = 14,
+    KV_CALL_SET_VERSION = 15,
+    KV_CALL_TOGETHER = 16,
+    KV_CALL_SET_UNIX_TIME = 17,
+    KV_CALL_COMBINE_BITS = 18,
+    KV_CALL_CHANGE_FIELDS = 19,
+    KV_CALL_MOVE = 20,
+    KV_CALL_SWAP = 21,
+    KV_CALL_PUBLISH = 22,
+    KV_CALL_HSET = 23,
+    KV_CALL_HDEL = 24,
+    KV_CALL_HINCRBY = 25,
+    KV_CALL_HINCRBYFLOAT = 26,
+    KV_CALL_SADD = 27,
+    KV_CALL_SREM = 28,
+    KV_CALL_SPOP = 29,
+    KV_CALL_SMOVE = 30,
+    KV_CALL_SSTORE = 31,
+    KV_CALL_LPUSH = 32,
+    KV_CALL_LPOP = 33,
+    KV_CALL_LMPOP = 34,
+    KV_CALL_LMOVE = 35,
+    KV_CALL_LSET = 36,
+    KV_CALL_LINSERT = 37,
+    KV_CALL_LREM = 38,
+    KV_CALL_LTRIM = 39,
+    KV_CALL_ZADD = 40,
+    KV_CALL_ZREM = 41,
+    KV_CALL_ZPOP = 42,
+    KV_CALL_ZMPOP = 43,
+    KV_CALL_ZREMRANGE = 44,
+    KV_CALL_ZRANGESTORE = 45,
+    KV_CALL_ZSTORE = 46,
+    KV_CALL_XADD = 47,
+    KV_CALL_XTRIM = 48,
+    KV_CALL_XDEL = 49,
+    KV_CALL_XSETID = 50,
+    KV_CALL_XGROUP = 51,
+    KV_CALL_XREADGROUP = 52,
+    KV_CALL_XACK = 53,
+    KV_CALL_XCLAIM = 54,
+    KV_CALL_XAUTOCLAIM = 55,
+    KV_CALL_SET_USER = 56,
+    KV_CALL_DELETE_USERS = 57,
+
+    KV_CALL_GET = 256,
+    KV_CALL_GET_MANY = 257,
+    KV_CALL_LENGTH = 258,
+    KV_CALL_GET_RANGE = 259,
+    KV_CALL_EXISTS = 260,
+    KV_CALL_EXPIRY = 261,
+    KV_CALL_TYPE = 262,
+    KV_CALL_GET_BIT = 263,
+    KV_CALL_COUNT_BITS = 264,
+    KV_CALL_FIND_BIT = 265,
+    KV_CALL_KEYS = 266,
+    KV_CALL_RANDOM = 267,
+    KV_CALL_SCAN = 268,
+    KV_CALL_FIND = 269,
+    KV_CALL_VERSION = 270,
+    KV_CALL_GET_VERSION = 271,
+    KV_CALL_MEMORY = 272,
+    KV_CALL_SAY = 273,
+    KV_CALL_ENCODING = 274,
+    KV_CALL_GET_FIELDS = 275,
+    KV_CALL_COMMON = 276,
+    KV_CALL_HGET = 277,
+    KV_CALL_HMGET = 278,
+    KV_CALL_HGETALL = 279,
+    KV_CALL_HLEN = 280,
+    KV_CALL_HSTRLEN = 281,
+    KV_CALL_HEXISTS = 282,
+    KV_CALL_HRANDFIELD = 283,
+    KV_CALL_HSCAN = 284,
+    KV_CALL_SISMEMBER = 285,
+    KV_CALL_SMISMEMBER = 286,
+    KV_CALL_SMEMBERS = 287,
+    KV_CALL_SCARD = 288,
+    KV_CALL_SRANDMEMBER = 289,
+    KV_CALL_SSCAN = 290,
+    KV_CALL_SCOMBINE = 291,
+    KV_CALL_SINTERCARD = 292,
+    KV_CALL_LLEN = 293,
+    KV_CALL_LINDEX = 294,
+    KV_CALL_LRANGE = 295,
+    KV_CALL_LPOS = 296,
+    KV_CALL_ZCARD = 297,
+    KV_CALL_ZSCORE = 298,
+    KV_CALL_ZMSCORE = 299,
+    KV_CALL_ZRANK = 300,
+    KV_CALL_ZCOUNT = 301,
+    KV_CALL_ZRANGE = 302,
+    KV_CALL_ZRANDMEMBER = 303,
+    KV_CALL_ZSCAN = 304,
+    KV_CALL_ZCOMBINE = 305,
+    KV_CALL_ZINTERCARD = 306,
+    KV_CALL_XLEN = 307,
+    KV_CALL_XRANGE = 308,
+    KV_CALL_XREAD = 309,
+    KV_CALL_XINFO = 310,
+    KV_CALL_XPENDING = 311,
+};
+
+/* An index for tables with one element for each opcode: 1 to KV_OPCODE_PLACES - 1; 0: an unknown
+ * opcode. */
+#define KV_OPCODE_PLACES 192
+uint8_t kv_opcode_place(uint32_t opcode);
+/* The name of the Redis command that makes this call; NULL: there is none. */
+const char *kv_opcode_name(uint8_t place);
+/* Whether the call can add keys or make values longer. */
+bool kv_opcode_makes_keys(uint32_t opcode);
+/* The first feature level whose nodes know the opcode (server/entry.h); 0: an unknown opcode. */
+uint32_t kv_opcode_level(uint32_t opcode);
+
+/* Options. */
+#define KV_IF_ABSENT 0x0001u
+#define KV_IF_PRESENT 0x0002u
+#define KV_IF_LATER 0x0004u /* than the current expiry; "never" is the latest */
+#define KV_IF_EARLIER 0x0008u
+#define KV_WITH_OLD 0x0010u
+#define KV_KEEP_EXPIRY 0x0020u
+/* The meaning of the first number in calls that have a time. Without any of these, the key never
+ * expires. */
+#define KV_AT_FROM_NOW 0x0040u /* ms from the entry's log clock */
+#define KV_AT_UNIX 0x0080u     /* Unix time in ms */
+#define KV_AT_NEVER 0x0100u    /* KV_CALL_GET_EXPIRE: removes the expiry */
+#define KV_IN_SECONDS 0x0200u  /* answer in seconds, rounded as in Redis */
+#define KV_IN_BITS 0x0400u     /* from and to count bits, not bytes */
+#define KV_TO_GIVEN 0x0800u    /* the client gave the second number, or COPY a database */
+#define KV_NO_STRINGS 0x1000u  /* KV_CALL_SCAN: no key matches; older nodes have only strings */
+#define KV_AS_WORD 0x2000u     /* KV_CALL_SAY: a protocol word, not user data */
+#define KV_AS_ERROR 0x4000u    /* KV_CALL_SAY: an error message */
+/* KV_CALL_APPEND, SET_RANGE, SET_BIT, CHANGE_FIELDS: a long value is changed in place, and from then
+ * on hashed in parts (kv/store/chunk_hash.h); not with more fields than it has whole parts. Nodes of the previous
+ * release do not know this option. */
+#define KV_IN_PARTS 0x4000u
+/* KV_CALL_SCAN: only keys with values of this type. */
+#define KV_OF_TYPE(type) ((uint16_t)((1u + (type)) << 9))
+#define KV_OF_ANY_TYPE 0x0e00u /* all bits of it */
+/* Each call on hashes and sets has bits of its own. */
+#define KV_ONLY_NAMES 0x0001u /* KV_CALL_HGETALL */
+#define KV_ONLY_VALUES 0x0002u
+#define KV_WITH_VALUES 0x0001u /* KV_CALL_HRANDFIELD */
+#define KV_AT_RIGHT 0x0200u    /* of a list; from the highest score down */
+#define KV_TO_RIGHT 0x0400u    /* KV_CALL_LMOVE: of the second list */
+#define KV_BY_SCORE 0x0400u    /* ranges of sorted sets */
+#define KV_BY_NAME 0x1000u
+#define KV_COUNT_CHANGED 0x0400u /* KV_CALL_ZADD */
+#define KV_ADD_SCORE 0x1000u
+/* KV_CALL_DELETE_USERS, from feature level 5 on: the default user is stored in the place of the last
+ * one. So the store shows for ever that there have been users. */
+#define KV_KEEP_DEFAULT 0x0001u
+#define KV_MAKE_STREAM 0x0001u /* KV_CALL_XGROUP */
+#define KV_NO_PENDING 0x0001u  /* KV_CALL_XREADGROUP */
+/* KV_CALL_XREAD: if there is nothing, an array of the ids after which to read on, 16 bytes each. */
+#define KV_OR_IDS 0x0400u
+#define KV_ONLY_IDS 0x0200u /* KV_CALL_XCLAIM, XAUTOCLAIM */
+#define KV_FORCE 0x0400u    /* KV_CALL_XCLAIM: also what is not pending */
+/* Never encoded. The time comes from an older command (kv/op/record.h): unsigned ms from the entry's
+ * log clock; 0: never. */
+#define KV_AT_OLD 0x8000u
+
+/* These numbers are part of calls, and so of logs: they never change. */
+enum kv_combination {
+    KV_COMBINE_AND,
+    KV_COMBINE_OR,
+    KV_COMBINE_XOR,
+    KV_COMBINE_NOT /* takes one value */
+};
+enum kv_set_combination { KV_SETS_INTERSECT, KV_SETS_UNITE, KV_SETS_SUBTRACT };
+enum kv_aggregate { KV_TAKE_SUM, KV_TAKE_LOWEST, KV_TAKE_HIGHEST };
+enum kv_group_action {
+    KV_GROUP_CREATE,
+    KV_GROUP_SET_ID,
+    KV_GROUP_DESTROY,
+    KV_GROUP_CREATE_CONSUMER,
+    KV_GROUP_DELETE_CONSUMER
+};
+enum kv_stream_info {
+    KV_INFO_STREAM,
+    KV_INFO_FULL,
+    KV_INFO_GROUPS,
+    KV_INFO_CONSUMERS,
+    KV_INFO_UNREAD /* only for the leader: how many entries the group has not read */
+};
+enum kv_common { KV_COMMON_BYTES, KV_COMMON_SIZE, KV_COMMON_MATCHES, KV_COMMON_MATCHES_AND_SIZES };
+
+/* Of KV_CALL_PUBLISH: the work for a message depends on it, since nodes compare it with patterns. */
+#define KV_CHANNEL_SIZE_MAX 1024
+/* Of the names of groups and consumers. */
+#define KV_GROUP_NAME_MAX 1024
+/* Cursors are at most this large, because some clients keep them in a double. */
+#define KV_CURSOR_MAX ((UINT64_C(1) << 52) - 1)
+
+/* Nodes send these numbers to each other (server/client/relay.h): add new ones at the end. */
+enum kv_answer_type {
+    KV_ANSWER_OK, /* KV_CALL_SET: `number` is the new version */
+    KV_ANSWER_NULL,
+    KV_ANSWER_NULL_ARRAY,
+    KV_ANSWER_NUMBER,
+    KV_ANSWER_BYTES,
+    KV_ANSWER_WORD,  /* `bytes`: a short protocol word, not user data */
+    KV_ANSWER_ARRAY, /* `number` answers follow */
+    KV_ANSWER_ERROR,
+    KV_ANSWER_REFUSAL, /* `bytes`: the error message */
+    KV_ANSWER_MAP,     /* `number` pairs of answers follow */
+    KV_ANSWER_PAIRS,   /* array: `number` KV_ANSWER_PAIR follow, each with two answers */
+    KV_ANSWER_PAIR,    /* `number` is 2. In RESP 2 the two stand in the outer array */
+    KV_ANSWER_SCORE,   /* `number`: the 8 bytes of a double */
+    KV_ANSWER_STREAMS, /* map: `number` KV_ANSWER_STREAM follow, each with two answers */
+    KV_ANSWER_STREAM,  /* `number` is 2. In RESP 2 the two are an array, and so are all of them */
+};
+
+/* The RESP 3 type of an answer, where `type` alone does not determine it. Only scripts give such
+ * answers. */
+enum kv_form {
+    KV_FORM_PLAIN,
+    KV_FORM_BOOLEAN,    /* KV_ANSWER_NUMBER: 1 or 0 */
+    KV_FORM_SET,        /* KV_ANSWER_ARRAY */
+    KV_FORM_DOUBLE,     /* KV_ANSWER_BYTES, as the next two */
+    KV_FORM_BIG_NUMBER, /* its digits */
+    KV_FORM_VERBATIM,   /* the three letters of its format, the first in the lowest byte */
+    KV_FORM_VERSION,    /* KV_ANSWER_NUMBER: the new version; in RESP a plain number */
+    /* KV_ANSWER_NUMBER: the client's node puts in how many it tells the message; until then, `bytes`
+     * is the channel, and `number` is that of PUBLISH. */
+    KV_FORM_SUBSCRIBERS,
+};
+
+enum kv_error {
+    KV_NOT_A_NUMBER, /* the value is not a 64-bit integer */
+    KV_NOT_A_DECIMAL,
+    KV_OVERFLOW,         /* the sum would not be a 64-bit integer */
+    KV_DECIMAL_OVERFLOW, /* the sum would have too many digits */
+    KV_TOO_LONG,         /* the value would exceed the call's limit */
+    KV_NO_KEY,
+    KV_BAD_TIME,           /* the expiry is invalid or out of range */
+    KV_OTHER_VERSION,      /* `number`: the key's version; 0: no such key */
+    KV_TOO_MANY,           /* a pattern takes too many steps for one key or element */
+    KV_WRONG_TYPE,         /* the call is about values of another type */
+    KV_FIELD_NOT_A_NUMBER, /* as the first two, of a field of a hash */
+    KV_FIELD_NOT_A_DECIMAL,
+    KV_BAD_INDEX,   /* KV_CALL_LSET: no such place */
+    KV_NOT_A_SCORE, /* the sum of both infinities */
+    /* Of streams. */
+    KV_ID_TOO_SMALL, /* KV_CALL_XADD: not above the last one */
+    KV_NO_MORE_IDS,
+    KV_ID_BELOW_LAST, /* KV_CALL_XSETID, and the next two */
+    KV_ID_BELOW_DELETED,
+    KV_FEWER_THAN_THERE_ARE,
+    KV_FULL,     /* a collection has JOB_ELEMENTS_MAX elements: nothing can be added */
+    KV_NO_GROUP, /* or no such key */
+    KV_GROUP_EXISTS,
+    KV_NO_STREAM,  /* KV_CALL_XGROUP */
+    KV_IS_CHANGES, /* the stream of changes (kv/store/change_feed.h): only some calls read it */
+    KV_TOO_MUCH,   /* `number`: enum kv_bound. Nothing has changed */
+    KV_ERROR_COUNT
+};
+
+/* What a call has reached. Nodes send these numbers to each other. */
+enum kv_bound {
+    KV_BOUND_OLD_SEARCH, /* of a search in a list, below level 5 */
+    KV_BOUND_WORK,       /* KV_WORK_MAX */
+    KV_BOUND_ANSWER,     /* kv_limits.answer_max */
+};
+
+/* One piece of a call's answer. */
+struct kv_answer {
+    enum kv_answer_type type;
+    enum kv_error error;
+    enum kv_form form;
+    int64_t number;
+    const uint8_t *bytes; /* valid during tell(); a value of the store until the store changes */
+    uint32_t size;
+    void *keeper; /* of a value: see struct kv_value */
+};
+
+/* Receives the answer, piece by piece. Must not call the store. */
+struct kv_listener {
+    void (*tell)(void *context, const struct kv_answer *answer);
+    void *context;
+};
+
+struct kv_argument {
+    const uint8_t *bytes;
+    uint32_t size;
+};
+
+/* A call. It borrows its bytes. */
+struct kv_call {
+    enum kv_opcode opcode;
+    uint16_t options;
+    uint32_t value_max;
+    int64_t numbers[2];
+    uint32_t database;
+    uint32_t count;           /* arguments */
+    const uint8_t *arguments; /* encoded as above; NULL: they are in `pair` */
+    size_t arguments_size;    /* encoded */
+    /* One or two arguments that are not encoded yet, so that a value is copied only once, to its
+     * final place. */
+    struct kv_argument pair[2];
+    /* Not encoded: where the store looks for the first key, if that is known. */
+    uint32_t slot;
+    uint64_t key_hash; /* 0: not known yet */
+};
+
+/* The key of the last changes, a stream that nobody writes (kv/store/change_feed.h). */
+#define KV_CHANGES "raftkv.changes"
+static inline bool kv_is_changes(const struct kv_argument *key)
+{
+    return key->size == sizeof KV_CHANGES - 1 &&
+           memcmp(key->bytes, KV_CHANGES, sizeof KV_CHANGES - 1) == 0;
+}
+
+/* The encoded size of an argument of `size` bytes. */
+static inline size_t kv_argument_size(size_t size)
+{
+    return 4 + size;
+}
+/* Gets the next argument, or returns false at the end. Start with `*offset` 0. */
+static inline bool kv_call_next(const struct kv_call *call, size_t *offset,
+                                struct kv_argument *argument)
+{
+    const size_t left = call->arguments_size - *offset;
+
+    if (left < 4)
+        return false;
+    if (call->arguments == NULL) {
+        *argument = call->pair[*offset > 0];
+    } else {
+        const uint32_t size = (uint32_t)bytes_load(call->arguments + *offset, 4);
+        if (size > left - 4)
+            return false;
+        *argument = (struct kv_argument){ call->arguments + *offset + 4, size };
+    }
+    *offset += kv_argument_size(argument->size);
+    return true;
+}
+/* Writes an argument, and returns its encoded size. */
+size_t kv_argument_encode(const struct kv_argument *argument, uint8_t *bytes);
+/* Adds an argument to a call whose arguments are in `pair`. */
+static inline void kv_call_add(struct kv_call *call, const uint8_t *bytes, uint32_t size)
+{
+    call->pair[call->count++] = (struct kv_argument){ bytes, size };
+    call->arguments_size += kv_argument_size(size);
+}
+/* kv_call_encode() writes the whole call, kv_call_size() bytes. Arguments that are already in place
+ * are not copied. */
+static inline size_t kv_call_size(const struct kv_call *call)
+{
+    return KV_CALL_HEADER_SIZE + call->arguments_size;
+}
+void kv_call_encode(const struct kv_call *call, uint8_t *bytes);
+/* These write only the arguments, and the whole call as an argument of another call. */
+void kv_call_encode_arguments(const struct kv_call *call, uint8_t *bytes);
+void kv_call_encode_argument(const struct kv_call *call, uint8_t *bytes);
+/* Reads a whole call. Returns false if the bytes are not a valid call. kv_call_read() is for bytes
+ * that were checked before. */
+bool kv_call_decode(const uint8_t *bytes, size_t size, struct kv_call *call);
+void kv_call_read(const uint8_t *bytes, size_t size, struct kv_call *call);
+/* Reads the header, whatever the opcode: for calls that are not for the store. Returns false if
+ * number or size of the arguments do not match the header. */
+bool kv_call_parse(const uint8_t *bytes, size_t size, struct kv_call *call);
+/* Whether this program knows the opcode, and arguments, numbers and options are valid for it. Calls
+ * within the call are checked too. */
+bool kv_call_check(const struct kv_call *call, const struct kv_breath *breath);
+static inline bool kv_call_is_proper(const struct kv_call *call)
+{
+    return kv_call_check(call, NULL);
+}
+/* The number of arguments of a valid call, those of calls within it included. */
+uint32_t kv_call_words(const struct kv_call *call);
+/* Whether argument `i` of a valid call is a key. */
+bool kv_call_has_key_at(const struct kv_call *call, uint32_t i);
+/* Whether the call can change the store. For KV_CALL_TOGETHER: whether one of its calls can. */
+bool kv_call_changes(const struct kv_call *call);
+/* Whether the call copies stored values, so that the size of what it adds depends on them. */
+bool kv_call_copies(const struct kv_call *call);
+
+/* The first key of a valid call, for kv_prefetch(); empty if the call names no key. `bytes`: the
+ * whole call. */
+struct kv_key kv_call_key(const uint8_t *bytes);
+/* What a watched version takes in KV_CALL_TOGETHER, at most. Write it; returns its size. */
+#define KV_WATCHED_SIZE_MAX 9
+uint32_t kv_watched_encode(uint32_t database, uint64_t version, uint8_t *bytes);
+
+/* Carries out a call when its log entry is applied, in the database that it names. `listener` gets
+ * the answer; it may be NULL. */
+void kv_call(struct kv *kv, const struct kv_call *call, const struct kv_listener *listener);
+/* Answers a call that changes nothing. `clock_ms` is the current log clock, from which the
+ * remaining time of a key is computed. Whether a key is dead depends only on the last applied
+ * clock. */
+void kv_ask(const struct kv *kv, const struct kv_call *call, uint64_t clock_ms,
+            const struct kv_listener *listener);
+
+/* Whether the call names a key that has expired by `clock_ms` and only exists because the last
+ * applied clock is older. */
+bool kv_call_meets_ended(const struct kv *kv, const struct kv_call *call, uint64_t clock_ms);
+
+/* The memory of a pending entry of a consumer group, at most. */
+#define KV_PENDING_BYTES 96u
+
+/* Calls that are guessed to be this much work together, about 8 ms, may share an entry: none is then
+ * refused for the work of the others. */
+#define KV_BATCH_WORK (UINT64_C(1) << 23)
+
+/* What writes under way may leave: their longest value, by how many bytes the store grows, and
+ * whether values may have other keys by then. */
+struct kv_pending {
+    uint32_t longest;
+    bool takes;
+    uint64_t grown;
+    uint64_t given;             /* entries of streams that they give to consumers */
+    uint32_t element;           /* the longest that they add to a collection */
+    uint64_t added, collection; /* the sums of those in struct kv_cost */
+    bool is_exact;              /* the call will find the store as it is now, as in a draft */
+};
+/* Upper bounds for the cost of a call, for a leader that has to find room for it. `pending` NULL: no
+ * write is under way. The bounds of several calls can be added up (kv/op/cost.c). */
+struct kv_cost {
+    uint64_t grown; /* bytes by which the store may grow, if only while the call runs */
+    /* No bound, but a guess at its work (kv/op/work.h), by which to put calls into entries. */
+    uint64_t work;
+    /* Bytes of the answer, unless writes under way change which entries of a long stream are told, and
+     * those are longer (stream_tells_entries()). Beyond kv_limits.answer_max, all bounds may be too low. */
+    uint64_t told;
+    uint64_t given; /* entries that it may give to a consumer, of those that there are now */
+    uint64_t added; /* bytes by which it may make the pages of a collection larger */
+    uint64_t
+        collection;   /* the weight of elements that it may bring to another key (kv/op/cost.c) */
+    uint64_t pending; /* bytes of pending entries and consumers, which `grown` leaves out */
+    uint32_t longest; /* the longest value that it may write */
+    uint32_t element; /* the longest that it may add to a collection */
+    uint32_t sources; /* keys whose values it copies */
+    /* What it adds comes with making room or taking rights away, so a full store has a reserve for it.
+     * That holds for `pending` in any case. */
+    bool uses_reserve;
+    bool takes; /* it takes values from their keys, and keeps them */
+};
+void kv_call_cost(const struct kv *kv, const struct kv_call *call, const struct kv_pending *pending,
+                  struct kv_cost *cost);
+/* By how much calls with so many `sources` may grow the store because of writes before them, whose
+ * `collection` and `added` sum up to `weight`. */
+uint64_t kv_cost_of_copies(uint64_t sources, uint64_t weight);
+/* Adds the cost of a call to the sum of those before it in the same entry. */
+void kv_cost_add(struct kv_cost *sum, const struct kv_call *call, const struct kv_cost *cost);

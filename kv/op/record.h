@@ -1,0 +1,91 @@
+/* Commands: what a log entry asks of the store. Their bytes do not depend on the protocol of the
+ * request, and never change: an old log must mean the same to a new program.
+ *
+ *     offset size
+ *     0      1    type (enum kv_command_type)
+ *     1      1    flags: bit 0: a request identity follows the header; others must be 0
+ *     2      2    key size
+ *     4      4    value size
+ *     8      8    ttl in ms, from the entry's log clock; 0: never expires
+ *     16     8    compare: the version that the key must have (0: must not exist); CAS only
+ *     24     16   request identity, if bit 0 is set: client, sequence
+ *     …           key, value
+ *
+ * Numbers are little-endian. A batch is a sequence of commands. */
+#pragma once
+
+#include <stdbool.h>
+#include <stddef.h>
+#include <stdint.h>
+
+#define KV_COMMAND_HEADER_SIZE 24
+#define KV_COMMAND_IDENTITY_SIZE 16
+#define KV_KEY_SIZE_MAX UINT16_MAX
+#define KV_VALUE_SIZE_MAX (64u << 20)
+#define KV_CALL_SIZE_MAX (256u << 20) /* the value of a KV_CALL */
+#define KV_DATABASES 16               /* of a store; calls name one of them */
+/* One more, for users (kv/types/acl.h), which no call names. */
+#define KV_USERS KV_DATABASES
+#define KV_ALL_DATABASES (KV_DATABASES + 1)
+
+enum kv_command_type {
+    KV_SET = 1,
+    KV_CAS = 2,
+    KV_DELETE = 3,
+    KV_CALL = 4, /* everything else: the value is a call (kv/op/op.h), the key is empty */
+};
+
+struct kv_call;
+
+struct kv_command {
+    enum kv_command_type type;
+    bool has_identity;
+    uint64_t client, sequence; /* if has_identity */
+    uint64_t ttl_ms;
+    uint64_t compare;
+    uint16_t key_size;
+    uint32_t value_size;
+    const uint8_t *key, *value; /* borrowed from the bytes that were decoded */
+    const struct kv_call *call; /* KV_CALL, before it is encoded: its value; otherwise NULL */
+    /* Not encoded: where the store looks for the key; kv_prefetch_commands() sets it. */
+    uint32_t slot;
+    uint64_t key_hash; /* 0: not known yet */
+};
+
+/* The command for a call that changes something. If an older command (set, cas, delete) means the
+ * same, it is used: it takes fewer bytes, and every node can read it. The command borrows
+ * `call`. */
+struct kv_command kv_command_of(const struct kv_call *call);
+/* The type of that command. */
+enum kv_command_type kv_command_type_of(const struct kv_call *call);
+/* The call that a decoded command stands for. */
+struct kv_call kv_command_call(const struct kv_command *command);
+
+/* The size of the encoded command. */
+size_t kv_command_size(const struct kv_command *command);
+
+/* Writes kv_command_size() bytes, and returns that size. */
+size_t kv_command_encode(const struct kv_command *command, uint8_t *bytes);
+/* Writes everything before the value, and returns the size of that. */
+size_t kv_command_encode_front(const struct kv_command *command, uint8_t *bytes);
+
+/* To check a long call takes long, and needs no store. So the checks get a breath of their own, which
+ * they take after each KV_BREATH_BYTES (kv_allocator.breathe). Both the struct and `breathe` may be
+ * NULL. */
+#define KV_BREATH_BYTES 65536u
+struct kv_breath {
+    void (*breathe)(void *context);
+    void *context;
+};
+
+/* Reads one command from the start of `bytes`. Returns its size, or 0 if there is no valid command:
+ * if it is incomplete, has an unknown type or flag, sets a field that its type must leave 0, has a
+ * value longer than KV_VALUE_SIZE_MAX (a KV_CALL: than KV_CALL_SIZE_MAX), or is a KV_CALL whose value
+ * is not a valid call that this program knows (kv/op/op.h). */
+size_t kv_command_check(const uint8_t *bytes, size_t size, struct kv_command *command,
+                        const struct kv_breath *breath);
+static inline size_t kv_command_decode(const uint8_t *bytes, size_t size,
+                                       struct kv_command *command)
+{
+    return kv_command_check(bytes, size, command, NULL);
+}

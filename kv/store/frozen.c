@@ -1,0 +1,76 @@
+#include "kv/store/frozen.h"
+
+#include "kv/op/context.h"
+
+struct kv_frozen {
+    struct kv *own; /* a store with this one key, whose pages are those of the real store */
+    uint32_t database, slot;
+};
+
+struct kv_frozen *kv_freeze(const struct kv *kv, const struct kv_call *call, uint64_t clock_ms)
+{
+    static const uint8_t any_hash_key[KV_HASH_KEY_SIZE];
+    const struct store *store = kv->store;
+    const struct job job = {
+        .call = call,
+        .clock_ms = clock_ms > store->clock_ms ? clock_ms : store->clock_ms,
+    };
+    struct kv_allocator allocator = store->memory.allocator;
+    struct found found;
+
+    if (!job_find_first(kv_database(kv, call->database), &job, &found) ||
+        found.item.type == KV_TYPE_STRING)
+        return NULL;
+    allocator.keep = NULL;
+    struct kv *own = kv_new(&allocator, any_hash_key);
+    struct kv *database = kv_database_of(own, call->database);
+    struct place place = kv_find_place(database, found.item.key, found.item.key_size);
+    const struct collection_value value = kv_collection_of(&found.item);
+    database->items.pages = kv->items.pages;
+    own->store->clock_ms = job.clock_ms;
+    own->store->unix_ms = store->unix_ms;
+    own->store->limits = store->limits;
+    own->store->element_size_max = store->element_size_max;
+    collection_hold(database->items.pages, &value);
+    kv_borrow_item(database, &place, &found.item);
+
+    struct kv_frozen *frozen = allocator.alloc(allocator.context, sizeof *frozen);
+    *frozen = (struct kv_frozen){ own, call->database, place.slot };
+    return frozen;
+}
+
+void kv_frozen_free(struct kv_frozen *frozen)
+{
+    if (frozen == NULL)
+        return;
+    const struct kv_allocator allocator = frozen->own->store->memory.allocator;
+    kv_empty_slot(kv_database_of(frozen->own, frozen->database),
+                  frozen->slot); /* drops the pages */
+    kv_free(frozen->own);
+    allocator.release(allocator.context, frozen, sizeof *frozen);
+}
+
+bool kv_frozen_covers(const struct kv_frozen *frozen, const struct kv_call *call)
+{
+    const struct kv *database = kv_database(frozen->own, call->database);
+    struct kv_argument argument;
+    size_t offset = 0;
+    bool has_key = false;
+
+    if (kv_call_changes(call) || call->opcode == KV_CALL_TOGETHER ||
+        call->opcode == KV_CALL_VERSION || call->opcode == KV_CALL_XREAD)
+        return false;
+    for (uint32_t i = 0; kv_call_next(call, &offset, &argument); i++) {
+        if (!kv_call_has_key_at(call, i))
+            continue;
+        if (kv_find_place(database, argument.bytes, argument.size).link == NULL)
+            return false;
+        has_key = true;
+    }
+    return has_key;
+}
+
+const struct kv *kv_frozen_store(const struct kv_frozen *frozen)
+{
+    return frozen->own;
+}

@@ -1,0 +1,268 @@
+#include "kv/types/acl.h"
+
+#include "kv/op/context.h"
+
+#define TEXT(text) ((struct kv_argument){ (const uint8_t *)(text), sizeof(text) - 1 })
+#define NEW_USER "off -@all "
+
+/* -- Words ------------------------------------------------------------------------------------- */
+
+static bool is_word(const struct kv_argument *word, const char *text)
+{
+    return word->size == strlen(text) && memcmp(word->bytes, text, word->size) == 0;
+}
+
+static bool has_front(const struct kv_argument *word, const char *front)
+{
+    return word->size >= strlen(front) && memcmp(word->bytes, front, strlen(front)) == 0;
+}
+
+/* Whether both are the same after so many bytes. */
+static bool ends_like(const struct kv_argument *word, size_t word_front,
+                      const struct kv_argument *old, size_t old_front)
+{
+    return word->size - word_front == old->size - old_front &&
+           memcmp(word->bytes + word_front, old->bytes + old_front, old->size - old_front) == 0;
+}
+
+/* Whether a rule about a command or category makes an older one void. */
+static bool overrules(const struct kv_argument *word, const struct kv_argument *old)
+{
+    if ((*old->bytes != '+' && *old->bytes != '-') || is_word(word, "+@all") ||
+        is_word(word, "-@all"))
+        return *old->bytes == '+' || *old->bytes == '-';
+    return (old->size == word->size || (old->size > word->size && old->bytes[word->size] == '|')) &&
+           memcmp(word->bytes + 1, old->bytes + 1, word->size - 1) == 0;
+}
+
+/* Whether the old word goes when the new one comes. */
+static bool replaces(const struct kv_argument *word, const struct kv_argument *old)
+{
+    const bool is_of_password = *old->bytes == '#' || is_word(old, "nopass");
+    const bool is_of_keys = *old->bytes == '~' || *old->bytes == '%';
+
+    if (is_word(word, "on") || is_word(word, "off"))
+        return is_word(old, "on") || is_word(old, "off");
+    if (is_word(word, "nopass") || is_word(word, "resetpass"))
+        return is_of_password;
+    if (is_word(word, "~*") || is_word(word, "resetkeys"))
+        return is_of_keys;
+    if (is_word(word, "&*") || is_word(word, "resetchannels"))
+        return *old->bytes == '&';
+    switch (*word->bytes) {
+    case '#':
+        return is_word(old, "nopass") || ends_like(word, 0, old, 0);
+    case '!':
+        return *old->bytes == '#' && ends_like(word, 1, old, 1);
+    case '~':
+        return is_of_keys && ends_like(word, 0, old, *old->bytes == '%' ? 2 : 0);
+    case '+':
+    case '-':
+        return overrules(word, old);
+    default:
+        return ends_like(word, 0, old, 0);
+    }
+}
+
+/* Whether the word stays, and does not only take others away. */
+static bool stays(const struct kv_argument *word)
+{
+    return *word->bytes != '!' && !has_front(word, "reset");
+}
+
+static bool has(const uint8_t *rights, uint32_t size, const struct kv_argument *wanted)
+{
+    for (uint32_t at = 0, end; at < size; at = end) {
+        const uint8_t *space = (const uint8_t *)memchr(rights + at, ' ', size - at);
+        end = (uint32_t)(space - rights) + 1;
+        if (end - at - 1 == wanted->size && memcmp(rights + at, wanted->bytes, wanted->size) == 0)
+            return true;
+    }
+    return false;
+}
+
+/* Why the word would have no effect; NULL: it has one. */
+static const char *why_void(const uint8_t *rights, uint32_t size, const struct kv_argument *word)
+{
+    const struct kv_argument all_keys = TEXT("~*"), all_channels = TEXT("&*");
+    uint8_t hash[KV_USER_HASH_SIZE] = "#";
+
+    if ((*word->bytes == '~' || *word->bytes == '%') && !is_word(word, "~*") &&
+        has(rights, size, &all_keys))
+        return "ERR Error in ACL SETUSER: Adding a pattern after the * pattern (or the 'allkeys' "
+               "flag) is not valid and does not have any effect. Try 'resetkeys' to start with an "
+               "empty list of patterns";
+    if (*word->bytes == '&' && !is_word(word, "&*") && has(rights, size, &all_channels))
+        return "ERR Error in ACL SETUSER: Adding a pattern after the * pattern (or the "
+               "'allchannels' flag) is not valid and does not have any effect. Try "
+               "'resetchannels' to start with an empty list of channels";
+    if (*word->bytes != '!')
+        return NULL;
+    memcpy(hash + 1, word->bytes + 1, word->size - 1);
+    return has(rights, size, &(struct kv_argument){ hash, word->size })
+               ? NULL
+               : "ERR Error in ACL SETUSER: The password you are trying to remove from the user "
+                 "does not exist";
+}
+
+/* Changes the `size` bytes of rights, and returns their new size. */
+static uint32_t change(uint8_t *rights, uint32_t size, const struct kv_argument *word)
+{
+    uint32_t kept = 0;
+
+    for (uint32_t at = 0, end; at < size; at = end) {
+        const uint8_t *space = (const uint8_t *)memchr(rights + at, ' ', size - at);
+        end = (uint32_t)(space - rights) + 1;
+        const struct kv_argument old = { rights + at, end - at - 1 };
+        if (replaces(word, &old))
+            continue;
+        memmove(rights + kept, rights + at, end - at);
+        kept += end - at;
+    }
+    if (stays(word)) {
+        memcpy(rights + kept, word->bytes, word->size);
+        kept += word->size;
+        rights[kept++] = ' ';
+    }
+    return kept;
+}
+
+const char *kv_change_rights(uint8_t *rights, uint32_t *size, const struct kv_argument *word)
+{
+    if (is_word(word, "reset")) {
+        *size = TEXT(NEW_USER).size;
+        memcpy(rights, NEW_USER, *size);
+        return NULL;
+    }
+    const char *refusal = why_void(rights, *size, word);
+    if (refusal == NULL)
+        *size = change(rights, *size, word);
+    return refusal;
+}
+
+/* -- Calls ------------------------------------------------------------------------------------- */
+
+static void tell_change(const struct kv *kv)
+{
+    const struct kv_observer *observer = kv->store->observer;
+
+    if (observer != NULL && observer->on_users != NULL)
+        observer->on_users(observer->context);
+}
+
+/* The rights before a change; of a new user: none. */
+static struct kv_argument rights_of(const struct found *user, const struct kv_argument *name)
+{
+    if (user->item.version > 0)
+        return (struct kv_argument){ user->item.value, user->item.value_size };
+    return is_word(name, KV_DEFAULT_USER) ? TEXT(KV_DEFAULT_RIGHTS) : TEXT(NEW_USER);
+}
+
+void job_set_user(struct kv *kv, const struct job *job)
+{
+    struct kv *users = kv_database_of(kv, KV_USERS);
+    struct kv_argument name = { 0 }, word;
+    struct found user;
+    size_t offset = 0;
+
+    kv->store->observed = NULL; /* this is no event of a key */
+    (void)kv_call_next(job->call, &offset, &name);
+    (void)job_find(users, &name, &user);
+    const struct kv_argument before = rights_of(&user, &name);
+    const size_t room = before.size + job->call->arguments_size + sizeof KV_DEFAULT_RIGHTS;
+    uint8_t *rights = job_scratch(users, room);
+    uint32_t size = before.size;
+    const char *refusal = NULL;
+    memcpy(rights, before.bytes, size);
+    while (refusal == NULL && kv_call_next(job->call, &offset, &word))
+        refusal = kv_change_rights(rights, &size, &word);
+    if (refusal == NULL && size > KV_USER_RIGHTS_MAX)
+        refusal = "ERR a user has at most 16384 bytes of rules";
+    if (refusal != NULL) {
+        job_tell_answer(job, &(struct kv_answer){ .type = KV_ANSWER_REFUSAL,
+                                                  .bytes = (const uint8_t *)refusal,
+                                                  .size = (uint32_t)strlen(refusal) });
+    } else {
+        job_write(users, &user.place, &(struct content){ .value = rights, .size = size });
+        job_tell(job, KV_ANSWER_OK);
+        tell_change(kv);
+    }
+    job_scratch_release(users, rights, room);
+}
+
+static void store_default(struct kv *users)
+{
+    const struct kv_argument name = TEXT(KV_DEFAULT_USER), rights = TEXT(KV_DEFAULT_RIGHTS);
+    struct found user;
+
+    (void)job_find(users, &name, &user);
+    job_write(users, &user.place, &(struct content){ .value = rights.bytes, .size = rights.size });
+}
+
+void job_delete_users(struct kv *kv, const struct job *job)
+{
+    struct kv *users = kv_database_of(kv, KV_USERS);
+    struct kv_argument name;
+    struct found user;
+    size_t offset = 0;
+    int64_t count = 0;
+
+    kv->store->observed = NULL;
+    while (kv_call_next(job->call, &offset, &name)) {
+        if (!job_find(users, &name, &user))
+            continue;
+        job_remove(users, &user.place);
+        count++;
+    }
+    if (count > 0 && users->keys == 0 && (job->call->options & KV_KEEP_DEFAULT) != 0)
+        store_default(users);
+    job_tell_number(job, count);
+    if (count > 0)
+        tell_change(kv);
+}
+
+/* Whether all names and words have a size that they may have. */
+bool job_users_are_proper(const struct kv_call *call)
+{
+    const bool are_names = call->opcode == KV_CALL_DELETE_USERS;
+    struct kv_argument argument;
+    size_t offset = 0;
+
+    for (uint32_t i = 0; kv_call_next(call, &offset, &argument); i++)
+        if (argument.size == 0 || ((are_names || i == 0) && argument.size > KV_USER_NAME_MAX) ||
+            memchr(argument.bytes, ' ', argument.size) != NULL ||
+            memchr(argument.bytes, '\0', argument.size) != NULL ||
+            (*argument.bytes == '!' && argument.size != KV_USER_HASH_SIZE))
+            return false;
+    return call->arguments_size <= KV_USER_RIGHTS_MAX;
+}
+
+/* -- All of them ------------------------------------------------------------------------------- */
+
+struct visitor {
+    void (*visit)(void *context, const struct kv_user *user);
+    void *context;
+};
+
+static void on_key(void *context, const uint8_t *key, size_t key_size, const struct kv_value *value)
+{
+    const struct visitor *visitor = (const struct visitor *)context;
+    const struct kv_user user = {
+        .name = { key, (uint32_t)key_size },
+        .rights = { value->bytes, value->size },
+        .version = value->version,
+    };
+
+    visitor->visit(visitor->context, &user);
+}
+
+void kv_each_user(const struct kv *kv, void (*visit)(void *context, const struct kv_user *user),
+                  void *context)
+{
+    const struct kv *users = kv_database(kv, KV_USERS);
+    struct visitor visitor = { visit, context };
+
+    for (uint32_t slot = 0; slot < KV_SLOTS && users->keys > 0; slot++)
+        for (uint64_t cursor = 0; (cursor = kv_scan(users, slot, cursor, on_key, &visitor)) != 0;)
+            ;
+}

@@ -1,0 +1,244 @@
+/* Calls about bit fields. */
+#include "kv/types/bitfield.h"
+
+#include <string.h>
+
+#include "kv/base/bytes.h"
+#include "kv/op/context.h"
+
+/* Holds the sum of any two numbers of 64 bits. */
+__extension__ typedef __int128 wide;
+
+void kv_field_encode(const struct kv_field *field, uint8_t bytes[KV_FIELD_SIZE])
+{
+    const uint8_t head[] = { (uint8_t)field->action, (uint8_t)field->overflow, field->is_signed,
+                             field->bits };
+
+    memcpy(bytes, head, sizeof head);
+    bytes_store(bytes + 4, 8, field->offset);
+    bytes_store(bytes + 12, 8, (uint64_t)field->number);
+}
+
+/* Reads the next field. Returns false if there is none or it is not valid. */
+static bool next_field(const struct kv_call *call, size_t *at, struct kv_field *field)
+{
+    struct kv_argument argument;
+
+    if (!kv_call_next(call, at, &argument) || argument.size != KV_FIELD_SIZE)
+        return false;
+    const uint8_t *bytes = argument.bytes;
+    *field = (struct kv_field){
+        .action = (enum kv_field_action)bytes[0],
+        .overflow = (enum kv_field_overflow)bytes[1],
+        .is_signed = bytes[2] == 1,
+        .bits = bytes[3],
+        .offset = bytes_load(bytes + 4, 8),
+        .number = (int64_t)bytes_load(bytes + 12, 8),
+    };
+    return bytes[0] <= KV_FIELD_ADD && bytes[1] <= KV_FIELD_FAIL && bytes[2] <= 1 &&
+           field->bits >= 1 && field->bits <= 63 + field->is_signed &&
+           field->offset < 8 * (uint64_t)KV_VALUE_SIZE_MAX;
+}
+
+/* Sets `at` to the first argument after the key. */
+static void start(const struct kv_call *call, size_t *at)
+{
+    struct kv_argument key;
+
+    *at = 0;
+    (void)kv_call_next(call, at, &key);
+}
+
+bool job_fields_are_proper(const struct kv_call *call)
+{
+    struct kv_field field;
+    size_t at;
+
+    start(call, &at);
+    for (uint32_t i = 1; i < call->count; i++)
+        if (!next_field(call, &at, &field) ||
+            (call->opcode == KV_CALL_GET_FIELDS && field.action != KV_FIELD_GET))
+            return false;
+    return true;
+}
+
+uint64_t job_fields_end(const struct kv_call *call)
+{
+    struct kv_field field;
+    uint64_t end = 0;
+    size_t at;
+
+    start(call, &at);
+    while (next_field(call, &at, &field)) {
+        uint64_t own = (field.offset + field.bits + 7) / 8;
+        end = field.action != KV_FIELD_GET && own > end ? own : end;
+    }
+    return end;
+}
+
+/* -- One field --------------------------------------------------------------------------------- */
+
+/* Reads a field. Bits after the end of the value are 0. */
+static wide load(const struct kv_field *field, const uint8_t *value, uint64_t size)
+{
+    uint64_t number = 0;
+
+    for (uint64_t at = field->offset; at < field->offset + field->bits; at++)
+        number = number << 1 | (at / 8 < size ? (uint32_t)value[at / 8] >> (7 - at % 8) & 1u : 0);
+    bool is_negative = field->is_signed && number >> (field->bits - 1) != 0;
+    return is_negative ? (wide)number - ((wide)1 << field->bits) : (wide)number;
+}
+
+static void store(const struct kv_field *field, uint8_t *value, uint64_t number)
+{
+    for (uint64_t at = field->offset + field->bits; at-- > field->offset; number >>= 1) {
+        uint8_t mask = (uint8_t)(0x80u >> at % 8);
+        value[at / 8] = (uint8_t)((value[at / 8] & ~mask) | ((number & 1) != 0 ? mask : 0));
+    }
+}
+
+/* Computes the new value of the field. Returns false if the field must not change. */
+static bool change(const struct kv_field *field, wide was, wide *number)
+{
+    const wide least = field->is_signed ? -((wide)1 << (field->bits - 1)) : 0;
+    const wide most = ((wide)1 << (field->bits - field->is_signed)) - 1;
+
+    if (field->action == KV_FIELD_ADD)
+        *number = was + field->number;
+    else /* as in Redis, a negative number in an unsigned field is a very large one */
+        *number = field->is_signed ? (wide)field->number : (wide)(uint64_t)field->number;
+    if (*number >= least && *number <= most)
+        return true;
+    if (field->overflow == KV_FIELD_NEAREST)
+        *number = *number < least ? least : most;
+    return field->overflow != KV_FIELD_FAIL;
+}
+
+/* -- Calls ------------------------------------------------------------------------------------- */
+
+void job_get_fields(const struct kv *kv, const struct job *job)
+{
+    struct kv_field field;
+    struct found found;
+    size_t at;
+
+    (void)job_find_first(kv, job, &found);
+    job_tell_array(job, job->call->count - 1);
+    start(job->call, &at);
+    while (next_field(job->call, &at, &field)) {
+        job_tell_number(job, (int64_t)load(&field, found.item.value, found.item.value_size));
+        kv_step(kv, 0);
+    }
+}
+
+static bool fields_change(const struct kv_call *call, const struct kv_item *item)
+{
+    struct kv_field field;
+    wide number;
+    size_t at;
+
+    start(call, &at);
+    while (next_field(call, &at, &field))
+        if (field.action != KV_FIELD_GET &&
+            change(&field, load(&field, item->value, item->value_size), &number))
+            return true;
+    return job_fields_end(call) > item->value_size;
+}
+
+/* A value whose fields change: a copy, or the stored one. */
+struct target {
+    struct kv *kv;
+    struct found old;
+    uint32_t size;
+    uint8_t *copy; /* or NULL */
+    uint64_t version;
+};
+
+static const uint8_t *value_of(const struct target *target)
+{
+    return target->copy != NULL ? target->copy : target->old.item.value;
+}
+
+static void change_in_place(struct target *target, const struct item_change *value)
+{
+    struct found *old = &target->old;
+
+    kv_change_item(target->kv, &old->place,
+                   &(struct kv_change){ *value, target->version, old->item.expires_ms });
+    old->item = kv_item_at(target->kv, *old->place.link);
+}
+
+static void write_field(struct target *target, const struct kv_field *field, uint64_t number)
+{
+    struct kv_field within = *field;
+    uint8_t bytes[9];
+
+    if (target->copy != NULL) {
+        store(field, target->copy, number);
+        return;
+    }
+    within.offset %= 8;
+    const uint32_t size = (uint32_t)(within.offset + field->bits + 7) / 8;
+    memcpy(bytes, value_of(target) + field->offset / 8, size);
+    store(&within, bytes, number);
+    change_in_place(target, &(struct item_change){ bytes, field->offset / 8, size, target->size });
+}
+
+/* Each field in place hashes a part. With more of them than parts, a copy is less work. */
+static void begin_change(const struct job *job, struct target *target)
+{
+    struct kv *kv = target->kv;
+    const uint32_t old_size = target->old.item.value_size;
+
+    if (!job_has(job, KV_IN_PARTS) || old_size <= PART_SIZE ||
+        job->call->count - 1 > old_size / PART_SIZE) {
+        target->copy = job_scratch(kv, target->size);
+        memcpy(target->copy, target->old.item.value, old_size);
+        memset(target->copy + old_size, 0, target->size - old_size);
+        return;
+    }
+    if (kv->store->observed != NULL)
+        observe_write(kv, &target->old.place);
+    target->version = ++kv->store->last_version;
+    if (target->size > old_size)
+        change_in_place(target,
+                        &(struct item_change){ .offset = old_size, .value_size = target->size });
+}
+
+/* As in Redis, the value grows to hold all fields that are to be written, even if none of them
+ * changes in the end. */
+void job_change_fields(struct kv *kv, const struct job *job)
+{
+    struct target target = { .kv = kv };
+    struct kv_field field;
+    size_t at;
+
+    (void)job_find_first(kv, job, &target.old);
+    const uint64_t old_size = target.old.item.value_size, end = job_fields_end(job->call);
+    const uint64_t size = end > old_size ? end : old_size;
+    if (!job_may_stretch(kv, job, old_size, size))
+        return;
+    target.size = (uint32_t)size;
+    if (fields_change(job->call, &target.old.item))
+        begin_change(job, &target);
+    job_tell_array(job, job->call->count - 1);
+    start(job->call, &at);
+    while (next_field(job->call, &at, &field)) {
+        wide was = load(&field, value_of(&target), size), number;
+        kv_step(kv, 0);
+        if (field.action != KV_FIELD_GET && !change(&field, was, &number)) {
+            job_tell(job, KV_ANSWER_NULL);
+            continue;
+        }
+        if (field.action != KV_FIELD_GET)
+            write_field(&target, &field, (uint64_t)number);
+        if (field.action == KV_FIELD_ADD)
+            was = load(&field, value_of(&target), size);
+        job_tell_number(job, (int64_t)was);
+    }
+    if (target.copy == NULL)
+        return;
+    job_write(kv, &target.old.place,
+              &(struct content){ target.copy, target.size, target.old.item.expires_ms });
+    job_scratch_release(kv, target.copy, size);
+}

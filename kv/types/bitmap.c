@@ -1,0 +1,210 @@
+/* Calls about the bits of a value. As in Redis, bit 0 is the highest bit of the first byte. */
+#include <string.h>
+
+#include "kv/op/context.h"
+#include "kv/op/work.h"
+
+static uint32_t bit_at(const uint8_t *bytes, uint64_t bit)
+{
+    return (uint32_t)bytes[bit / 8] >> (7 - bit % 8) & 1u;
+}
+
+/* -- One bit ----------------------------------------------------------------------------------- */
+
+void job_get_bit(const struct kv *kv, const struct job *job)
+{
+    struct found found;
+    uint64_t bit = (uint64_t)job->call->numbers[0];
+
+    (void)job_find_first(kv, job, &found);
+    job_tell_number(job, bit / 8 < found.item.value_size ? bit_at(found.item.value, bit) : 0);
+}
+
+static bool bit_changes(const struct kv_call *call, const struct kv_item *item)
+{
+    const uint64_t bit = (uint64_t)call->numbers[0];
+
+    return bit / 8 >= item->value_size || bit_at(item->value, bit) != call->numbers[1];
+}
+
+void job_set_bit(struct kv *kv, const struct job *job)
+{
+    struct found old;
+    uint64_t bit = (uint64_t)job->call->numbers[0];
+    uint32_t wanted = (uint32_t)job->call->numbers[1];
+
+    (void)job_find_first(kv, job, &old);
+    uint64_t old_size = old.item.value_size;
+    bool is_within = bit / 8 < old_size;
+    uint64_t size = is_within ? old_size : bit / 8 + 1;
+    uint32_t was = is_within ? bit_at(old.item.value, bit) : 0;
+    if (!job_may_stretch(kv, job, old_size, size))
+        return;
+    if (bit_changes(job->call, &old.item)) {
+        uint8_t byte = is_within ? old.item.value[bit / 8] : 0;
+        if (was != wanted)
+            byte ^= (uint8_t)(0x80u >> bit % 8);
+        (void)job_write_part(kv, job, &old, bit / 8, &(struct kv_argument){ &byte, 1 });
+    }
+    job_tell_number(job, was);
+}
+
+/* -- Several values ---------------------------------------------------------------------------- */
+
+static void combine_part(uint8_t *bits, const uint8_t *other, uint32_t size,
+                         enum kv_combination how)
+{
+    for (uint32_t i = 0; i < size; i++) {
+        if (how == KV_COMBINE_AND)
+            bits[i] &= other[i];
+        else if (how == KV_COMBINE_OR)
+            bits[i] |= other[i];
+        else
+            bits[i] ^= other[i];
+    }
+}
+
+static void combine(const struct kv *kv, uint8_t *bits, const struct kv_item *item,
+                    enum kv_combination how)
+{
+    for (uint32_t at = 0; at < item->value_size; at += PART_SIZE) {
+        const uint32_t left = item->value_size - at;
+        combine_part(bits + at, item->value + at, left < PART_SIZE ? left : PART_SIZE, how);
+        kv_step(kv, 0);
+    }
+}
+
+void job_combine_bits(struct kv *kv, const struct job *job)
+{
+    const enum kv_combination how = (enum kv_combination)job->call->numbers[0];
+    struct kv_argument to, key;
+    struct found found;
+    struct keys keys = { 0 };
+    uint64_t size = 0, shortest = UINT64_MAX, all = 0;
+
+    (void)job_next_key(kv, job->call, 1, &keys, &to);
+    const struct keys sources = keys;
+    while (job_next_key(kv, job->call, 1, &keys, &key)) {
+        (void)job_find(kv, &key, &found);
+        size = found.item.value_size > size ? found.item.value_size : size;
+        shortest = found.item.value_size < shortest ? found.item.value_size : shortest;
+        all += found.item.value_size;
+    }
+    if (job_is_too_long(job, size) || !work_take(kv, job, all + size * WORK_BYTE))
+        return;
+    uint8_t *bits = job_scratch(kv, size);
+    /* The neutral start: combining it with the first value gives that value, or its inverse for
+     * NOT. */
+    memset(bits, how == KV_COMBINE_AND || how == KV_COMBINE_NOT ? 0xff : 0, size);
+    keys = sources;
+    while (job_next_key(kv, job->call, 1, &keys, &key)) {
+        (void)job_find(kv, &key, &found);
+        combine(kv, bits, &found.item, how);
+    }
+    if (how == KV_COMBINE_AND)
+        memset(bits + shortest, 0, size - shortest);
+    const struct content content = { bits, (uint32_t)size, 0 };
+    bool exists = job_find(kv, &to, &found);
+    if (size > 0)
+        job_write(kv, &found.place, &content);
+    else if (exists)
+        job_remove(kv, &found.place);
+    job_scratch_release(kv, bits, size);
+    job_tell_number(job, (int64_t)size);
+}
+
+/* -- Ranges of bits ---------------------------------------------------------------------------- */
+
+static uint64_t load_8(const uint8_t *bytes)
+{
+    uint64_t word;
+    memcpy(&word, bytes, sizeof(word));
+    return word;
+}
+
+static uint32_t ones(uint64_t word)
+{
+    word -= word >> 1 & UINT64_C(0x5555555555555555);
+    word = (word & UINT64_C(0x3333333333333333)) + (word >> 2 & UINT64_C(0x3333333333333333));
+    word = (word + (word >> 4)) & UINT64_C(0x0f0f0f0f0f0f0f0f);
+    return (uint32_t)(word * UINT64_C(0x0101010101010101) >> 56);
+}
+
+/* Counts single bits up to the first whole byte, then eight bytes at a time, then single bits
+ * again. */
+static uint64_t count_ones(const uint8_t *bytes, struct range range)
+{
+    uint64_t at = range.from, end = range.from + range.size, count = 0;
+
+    for (; at < end && at % 8 != 0; at++)
+        count += bit_at(bytes, at);
+    for (; at + 64 <= end; at += 64)
+        count += ones(load_8(bytes + at / 8));
+    for (; at < end; at++)
+        count += bit_at(bytes, at);
+    return count;
+}
+
+/* The first bit in the range that equals `wanted`; the end of the range if there is none. */
+static uint64_t find_bit(const uint8_t *bytes, struct range range, uint32_t wanted)
+{
+    uint64_t at = range.from, end = range.from + range.size;
+    uint64_t others = wanted == 1 ? 0 : UINT64_MAX; /* a word without such a bit */
+
+    for (; at < end && at % 8 != 0; at++)
+        if (bit_at(bytes, at) == wanted)
+            return at;
+    while (at + 64 <= end && load_8(bytes + at / 8) == others)
+        at += 64;
+    while (at < end && bit_at(bytes, at) != wanted)
+        at++;
+    return at;
+}
+
+static struct range in_bits(struct range bytes)
+{
+    return (struct range){ bytes.from * 8, bytes.size * 8 };
+}
+
+/* The range of bits that the call names. */
+static struct range named_bits(const struct job *job, uint64_t size, bool is_strict)
+{
+    return job_has(job, KV_IN_BITS) ? job_range(job->call, size * 8, is_strict)
+                                    : in_bits(job_range(job->call, size, is_strict));
+}
+
+static void note_read(const struct kv *kv, const struct job *job, uint64_t size)
+{
+    kv_step(kv, size);
+    work_count(kv, job, size / 4);
+}
+
+void job_count_bits(const struct kv *kv, const struct job *job)
+{
+    struct found found;
+
+    (void)job_find_first(kv, job, &found);
+    struct range range = named_bits(job, found.item.value_size, true);
+    job_tell_number(job, (int64_t)count_ones(found.item.value, range));
+    note_read(kv, job, range.size / 8);
+}
+
+/* As in Redis, a value counts as followed by endless zeros, unless the call gives an end. */
+void job_find_bit(const struct kv *kv, const struct job *job)
+{
+    struct kv_argument arguments[2]; /* key, bit */
+    struct found found;
+
+    job_arguments(job, arguments, 2);
+    uint32_t wanted = arguments[1].bytes[0];
+    if (!job_find(kv, &arguments[0], &found)) {
+        job_tell_number(job, wanted == 0 ? 0 : -1);
+        return;
+    }
+    struct range range = named_bits(job, found.item.value_size, false);
+    uint64_t at = find_bit(found.item.value, range, wanted);
+    note_read(kv, job, (at - range.from) / 8);
+    bool is_found = at < range.from + range.size;
+    bool has_zeros_after = range.size > 0 && wanted == 0 && !job_has(job, KV_TO_GIVEN);
+    job_tell_number(job, is_found || has_zeros_after ? (int64_t)at : -1);
+}

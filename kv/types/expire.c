@@ -1,0 +1,202 @@
+/* Calls about expiries, and the conversion between the two clocks: keys expire by the log clock,
+ * but clients use Unix time. The store's `unix_ms` is Unix time minus the log clock, and 0 until
+ * the log has a KV_CALL_SET_UNIX_TIME. */
+#include <assert.h>
+
+#include "kv/op/context.h"
+
+/* -- Time -------------------------------------------------------------------------------------- */
+
+static int64_t signed_ms(uint64_t ms)
+{
+    return ms > INT64_MAX ? INT64_MAX : (int64_t)ms;
+}
+
+/* As in Redis, Unix times have 63 bits. Later times cannot be expressed. */
+bool job_expires_ms(const struct kv *kv, const struct kv_call *call, uint64_t *expires_ms)
+{
+    int64_t now, then = call->numbers[0], left;
+
+    *expires_ms = 0;
+    if ((call->options & KV_AT_OLD) != 0)
+        *expires_ms = kv_expires_ms(kv->store->clock_ms, (uint64_t)then);
+    if ((call->options & (KV_AT_FROM_NOW | KV_AT_UNIX)) == 0)
+        return true;
+    if (__builtin_add_overflow(signed_ms(kv->store->clock_ms), kv->store->unix_ms, &now))
+        return false;
+    if ((call->options & KV_AT_FROM_NOW) != 0 && __builtin_add_overflow(now, then, &then))
+        return false;
+    if (__builtin_sub_overflow(then, now, &left))
+        left = then < now ? 0 : INT64_MAX;
+    *expires_ms =
+        left > 0 ? kv_expires_ms(kv->store->clock_ms, (uint64_t)left) : kv->store->clock_ms;
+    if (*expires_ms == 0)
+        *expires_ms = 1; /* 0 would mean that the key never expires */
+    return true;
+}
+
+bool job_expires_later(const struct kv *kv, const struct job *job, uint64_t *expires_ms)
+{
+    bool has_time = job_has(job, KV_AT_FROM_NOW | KV_AT_UNIX);
+    if ((!has_time || job->call->numbers[0] > 0) && job_expires_ms(kv, job->call, expires_ms))
+        return true;
+    job_tell_error(job, KV_BAD_TIME);
+    return false;
+}
+
+bool job_expires_new(const struct kv *kv, const struct job *job, struct opened *opened)
+{
+    struct kv_item *item = &opened->found.item;
+    uint64_t expires_ms;
+
+    if (!job_expires_later(kv, job, &expires_ms))
+        return false;
+    if (item->version == 0)
+        item->expires_ms = expires_ms;
+    return true;
+}
+
+int64_t job_left_ms(const struct job *job, uint64_t expires_ms)
+{
+    if (expires_ms == 0)
+        return -1;
+    return expires_ms > job->clock_ms ? signed_ms(expires_ms - job->clock_ms) : 0;
+}
+
+void job_set_unix_time(struct kv *kv, const struct job *job)
+{
+    kv->store->unix_ms = job->call->numbers[0];
+    job_tell(job, KV_ANSWER_OK);
+}
+
+/* -- Expiries ---------------------------------------------------------------------------------- */
+
+/* Sets the expiry of a key. If the expiry has passed, the key is removed. */
+static void change_expiry(struct kv *kv, struct found *found, uint64_t expires_ms)
+{
+    if (expires_ms != 0 && expires_ms <= kv->store->clock_ms)
+        job_remove(kv, &found->place);
+    else
+        job_write_expiry(kv, found, expires_ms);
+}
+
+/* Whether the options allow a change of the expiry from `old_ms` to `new_ms`. An `old_ms` of 0
+ * means never, which is the latest. */
+static bool may_expire(const struct job *job, uint64_t old_ms, uint64_t new_ms)
+{
+    if (job_has(job, KV_IF_ABSENT) && old_ms != 0)
+        return false;
+    if (job_has(job, KV_IF_PRESENT) && old_ms == 0)
+        return false;
+    if (job_has(job, KV_IF_LATER) && (old_ms == 0 || new_ms <= old_ms))
+        return false;
+    return !job_has(job, KV_IF_EARLIER) || old_ms == 0 || new_ms < old_ms;
+}
+
+void job_expire(struct kv *kv, const struct job *job)
+{
+    struct found found;
+    uint64_t expires_ms;
+
+    if (!job_expires_ms(kv, job->call, &expires_ms)) {
+        job_tell_error(job, KV_BAD_TIME);
+        return;
+    }
+    if (!job_find_first(kv, job, &found) || !may_expire(job, found.item.expires_ms, expires_ms)) {
+        job_tell_number(job, 0);
+        return;
+    }
+    change_expiry(kv, &found, expires_ms);
+    job_tell_number(job, 1);
+}
+
+void job_persist(struct kv *kv, const struct job *job)
+{
+    struct found found;
+
+    bool expires = job_find_first(kv, job, &found) && found.item.expires_ms != 0;
+    if (expires)
+        job_write_expiry(kv, &found, 0);
+    job_tell_number(job, expires);
+}
+
+static bool has_ended(const struct kv *kv, const struct kv_argument *key, uint64_t clock_ms)
+{
+    struct found found;
+
+    return job_find(kv, key, &found) && found.item.expires_ms != 0 &&
+           found.item.expires_ms <= clock_ms;
+}
+
+bool kv_call_meets_ended(const struct kv *kv, const struct kv_call *call, uint64_t clock_ms)
+{
+    struct kv_argument argument;
+    struct watched watched = { 0 };
+    struct kv_call inner;
+    size_t offset = 0;
+
+    for (uint32_t i = 0; kv_call_next(call, &offset, &argument); i++)
+        if (kv_call_has_key_at(call, i) &&
+            has_ended(kv_database(kv, job_database(call, i)), &argument, clock_ms))
+            return true;
+    if (call->opcode != KV_CALL_TOGETHER)
+        return false;
+    while (job_next_watched(call, &watched))
+        if (has_ended(kv_database(kv, watched.database), &watched.key, clock_ms))
+            return true;
+    job_together_start(call, &offset);
+    while (job_together_next(call, &offset, &inner))
+        if (kv_call_meets_ended(kv, &inner, clock_ms))
+            return true;
+    return false;
+}
+
+/* As in Redis, a missing key is reported before an invalid time. */
+void job_get_expire(struct kv *kv, const struct job *job)
+{
+    struct found found;
+    uint64_t expires_ms;
+
+    if (!job_find_first(kv, job, &found)) {
+        job_tell(job, KV_ANSWER_NULL);
+        return;
+    }
+    if (!job_expires_later(kv, job, &expires_ms))
+        return;
+    job_tell_value(job, &found.item);
+    if (expires_ms != 0 || found.item.expires_ms != 0)
+        change_expiry(kv, &found, expires_ms);
+}
+
+/* Returns 0 to INT64_MAX. */
+static int64_t unix_ms_of(const struct kv *kv, uint64_t expires_ms)
+{
+    int64_t ms;
+
+    if (__builtin_add_overflow(signed_ms(expires_ms), kv->store->unix_ms, &ms))
+        return INT64_MAX;
+    return ms > 0 ? ms : 0;
+}
+
+/* Rounds to the nearest second, as Redis does. */
+static int64_t in_seconds(int64_t ms)
+{
+    return ms / 1000 + (ms % 1000 >= 500);
+}
+
+void job_expiry(const struct kv *kv, const struct job *job)
+{
+    struct found found;
+
+    if (!job_find_first(kv, job, &found)) {
+        job_tell_number(job, -2);
+        return;
+    }
+    if (found.item.expires_ms == 0) {
+        job_tell_number(job, -1);
+        return;
+    }
+    int64_t ms = job_has(job, KV_AT_UNIX) ? unix_ms_of(kv, found.item.expires_ms)
+                                          : job_left_ms(job, found.item.expires_ms);
+    job_tell_number(job, job_has(job, KV_IN_SECONDS) ? in_seconds(ms) : ms);
+}

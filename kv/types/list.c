@@ -1,0 +1,508 @@
+/* Calls on lists. KV_AT_RIGHT means the end of a list; without it, a call is about its start. */
+#include "kv/base/bytes.h"
+#include "kv/collection/builder.h"
+#include "kv/op/context.h"
+#include "kv/op/work.h"
+
+struct range job_places(const struct kv_call *call, uint32_t count)
+{
+    int64_t from = call->numbers[0], to = call->numbers[1];
+
+    from = from < 0 ? from + count : from;
+    to = to < 0 ? to + count : to;
+    from = from < 0 ? 0 : from;
+    to = to >= count ? (int64_t)count - 1 : to;
+    if (from > to)
+        return (struct range){ 0, 0 };
+    return (struct range){ (uint64_t)from, (uint64_t)(to - from) + 1 };
+}
+
+/* The place that the call's first number means. Returns false if the list has no such place. */
+static bool find_place(const struct job *job, uint32_t count, uint32_t *place)
+{
+    int64_t index = job->call->numbers[0];
+
+    index = index < 0 ? index + count : index;
+    *place = (uint32_t)index;
+    return index >= 0 && index < count;
+}
+
+static void tell(const struct job *job, const struct kv_argument *element)
+{
+    job_tell_bytes(job, element->bytes, element->size);
+}
+
+static void insert(struct kv *kv, struct opened *list, uint32_t place,
+                   const struct kv_argument *element)
+{
+    kv_note_size(kv->store, string_packed_size(element->size));
+    job_begin_change(kv, list);
+    collection_insert(&list->elements, place, element);
+}
+
+static void cut(struct kv *kv, struct opened *list, uint32_t from, uint32_t count)
+{
+    if (count == 0)
+        return;
+    job_begin_change(kv, list);
+    collection_cut(&list->elements, from, count);
+}
+
+/* -- At the ends ------------------------------------------------------------------------------- */
+
+void job_push(struct kv *kv, const struct job *job)
+{
+    struct kv_argument element;
+    struct opened list;
+    size_t at = 0;
+
+    if (job_has_too_long(job))
+        return;
+    job_open(kv, job, &list);
+    if (!job_expires_new(kv, job, &list))
+        return;
+    uint32_t count = collection_count(&list.elements);
+    const bool is_wanted = count > 0 || !job_has(job, KV_IF_PRESENT);
+    (void)kv_call_next(job->call, &at, &element); /* the key */
+    while (is_wanted && kv_call_next(job->call, &at, &element)) {
+        insert(kv, &list, job_has(job, KV_AT_RIGHT) ? count : 0, &element);
+        count++;
+    }
+    job_end_change(kv, &list);
+    job_tell_number(job, count);
+}
+
+/* Tells `wanted` elements from one end on, and removes them. */
+static void pop(struct kv *kv, const struct job *job, struct opened *list, int64_t wanted)
+{
+    const bool is_right = job_has(job, KV_AT_RIGHT);
+    const uint32_t count = collection_count(&list->elements);
+    const uint32_t popped = wanted < count ? (uint32_t)wanted : count;
+    const uint32_t from = is_right ? count - popped : 0;
+    struct element element;
+    struct walk walk;
+
+    collection_walk(&walk, &list->elements, from, popped, is_right);
+    while (collection_next(&walk, &element))
+        tell(job, &element.name);
+    cut(kv, list, from, popped);
+    job_end_change(kv, list);
+}
+
+void job_pop(struct kv *kv, const struct job *job)
+{
+    const int64_t wanted = job_wanted(job->call);
+    struct opened list;
+
+    job_open(kv, job, &list);
+    const uint32_t count = collection_count(&list.elements);
+    if (count == 0)
+        job_tell(job, job_has(job, KV_TO_GIVEN) ? KV_ANSWER_NULL_ARRAY : KV_ANSWER_NULL);
+    else if (job_has(job, KV_TO_GIVEN))
+        job_tell_array(job, wanted < count ? (uint32_t)wanted : count);
+    pop(kv, job, &list, wanted);
+}
+
+/* From the first of the lists that has elements. */
+void job_pop_any(struct kv *kv, const struct job *job)
+{
+    const int64_t wanted = job_wanted(job->call);
+    struct kv_argument key;
+    struct opened list;
+    size_t at = 0;
+
+    while (kv_call_next(job->call, &at, &key)) {
+        job_open_key(kv, job, &key, &list);
+        const uint32_t count = collection_count(&list.elements);
+        if (count == 0)
+            continue;
+        job_tell_array(job, 2);
+        tell(job, &key);
+        if (job_has(job, KV_TO_GIVEN))
+            job_tell_array(job, wanted < count ? (uint32_t)wanted : count);
+        pop(kv, job, &list, wanted);
+        return;
+    }
+    job_tell(job, KV_ANSWER_NULL_ARRAY);
+}
+
+/* The element is copied, since other bytes move when it is removed. A list that gives it to itself
+ * does not become empty in between. */
+void job_move_element(struct kv *kv, const struct job *job)
+{
+    struct kv_argument keys[2];
+    struct element element;
+    struct opened list;
+
+    job_arguments(job, keys, 2);
+    job_open(kv, job, &list);
+    uint32_t count = collection_count(&list.elements);
+    if (count == 0) {
+        job_tell(job, KV_ANSWER_NULL);
+        return;
+    }
+    const uint32_t from = job_has(job, KV_AT_RIGHT) ? count - 1 : 0;
+    collection_at(&list.elements, from, &element);
+    const uint32_t size = element.name.size;
+    if (!work_take(kv, job, (uint64_t)size * WORK_BYTE))
+        return;
+    tell(job, &element.name);
+    uint8_t *bytes = job_scratch(kv, size + 1);
+    memcpy(bytes, element.name.bytes, size);
+    cut(kv, &list, from, 1);
+    count--;
+    if (!job_is_same(&keys[0], &keys[1])) {
+        job_end_change(kv, &list);
+        job_open_key(kv, job, &keys[1], &list);
+        count = collection_count(&list.elements);
+    }
+    const struct kv_argument moved = { bytes, size };
+    insert(kv, &list, job_has(job, KV_TO_RIGHT) ? count : 0, &moved);
+    job_end_change(kv, &list);
+    job_scratch_release(kv, bytes, size + 1);
+}
+
+/* -- By place ---------------------------------------------------------------------------------- */
+
+void job_set_element(struct kv *kv, const struct job *job)
+{
+    struct kv_argument arguments[2]; /* key, element */
+    struct opened list;
+    uint32_t place;
+
+    job_arguments(job, arguments, 2);
+    if (job_is_too_long(job, arguments[1].size))
+        return;
+    job_open(kv, job, &list);
+    const uint32_t count = collection_count(&list.elements);
+    if (count == 0 || !find_place(job, count, &place)) {
+        job_tell_error(job, count == 0 ? KV_NO_KEY : KV_BAD_INDEX);
+        return;
+    }
+    kv_note_size(kv->store, string_packed_size(arguments[1].size));
+    job_begin_change(kv, &list);
+    collection_set(&list.elements, place, &arguments[1]);
+    job_end_change(kv, &list);
+    job_tell(job, KV_ANSWER_OK);
+}
+
+void job_trim(struct kv *kv, const struct job *job)
+{
+    struct opened list;
+
+    job_open(kv, job, &list);
+    const uint32_t count = collection_count(&list.elements);
+    const struct range kept = job_places(job->call, count);
+    const uint32_t end = (uint32_t)(kept.from + kept.size);
+    cut(kv, &list, end, count - end);
+    cut(kv, &list, 0, (uint32_t)kept.from);
+    job_end_change(kv, &list);
+    job_tell(job, KV_ANSWER_OK);
+}
+
+void job_get_element(const struct kv *kv, const struct job *job)
+{
+    struct element element;
+    struct opened list;
+    uint32_t place;
+
+    job_open(kv, job, &list);
+    if (!find_place(job, collection_count(&list.elements), &place)) {
+        job_tell(job, KV_ANSWER_NULL);
+        return;
+    }
+    collection_at(&list.elements, place, &element);
+    tell(job, &element.name);
+}
+
+void job_get_elements(const struct kv *kv, const struct job *job)
+{
+    struct element element;
+    struct opened list;
+    struct walk walk;
+
+    job_open(kv, job, &list);
+    const struct range range = job_places(job->call, collection_count(&list.elements));
+    job_tell_array(job, (uint32_t)range.size);
+    collection_walk(&walk, &list.elements, (uint32_t)range.from, (uint32_t)range.size, false);
+    while (collection_next(&walk, &element))
+        tell(job, &element.name);
+}
+
+/* -- By value ---------------------------------------------------------------------------------- */
+
+/* Goes on to the next element that is equal to `wanted`, and returns its place; NO_PLACE: there is
+ * none. */
+#define NO_PLACE UINT32_MAX
+static uint32_t find_next(struct walk *walk, const struct kv_argument *wanted)
+{
+    struct element element;
+
+    for (uint32_t place = walk->place; collection_next(walk, &element); place = walk->place)
+        if (job_is_same(&element.name, wanted))
+            return place;
+    return NO_PLACE;
+}
+
+/* How many elements the call looks at, at most. */
+static uint64_t search_max(const struct kv_call *call)
+{
+    struct kv_argument arguments[3]; /* key, element, how many to look at */
+
+    if (call->opcode != KV_CALL_LPOS || call->count < 3)
+        return UINT32_MAX;
+    job_arguments(&(struct job){ .call = call }, arguments, 3);
+    const uint64_t most = bytes_load(arguments[2].bytes, 8);
+    return most > 0 && most < UINT32_MAX ? most : UINT32_MAX;
+}
+
+/* The call's first number without its sign, which says from which end it searches. */
+static uint64_t magnitude(const struct kv_call *call)
+{
+    return call->numbers[0] < 0 ? 0 - (uint64_t)call->numbers[0] : (uint64_t)call->numbers[0];
+}
+
+/* After how many matches the call has enough. */
+static uint64_t matches_max(const struct kv_call *call)
+{
+    if (call->opcode == KV_CALL_LINSERT)
+        return 1;
+    if (call->opcode == KV_CALL_LREM)
+        return call->numbers[0] == 0 ? UINT64_MAX : magnitude(call);
+    return job_wanted(call) == 0 ? UINT64_MAX : magnitude(call) - 1 + (uint64_t)job_wanted(call);
+}
+
+/* The elements that are equal to the call's second argument, as far as it searches. */
+struct matches {
+    struct kv_argument wanted;
+    uint32_t count;
+    uint32_t runs;     /* of such as stand together */
+    uint32_t from, to; /* the places that enclose them */
+    uint64_t passed;   /* the length of the search */
+};
+
+/* A search is measured by its length: the bytes of the elements that it passes, and some more for
+ * each. To cut a run out of a list counts too, since the rest of its page is hashed anew. These
+ * numbers are part of what a log means. */
+#define ELEMENT_LENGTH UINT64_C(32)
+#define CUT_LENGTH UINT64_C(8192)
+#define LENGTH_A_WORK 4u                    /* so much is passed for one unit of kv/op/work.h */
+#define OLD_LENGTH_MAX (UINT64_C(48) << 20) /* of a change below level 5 */
+
+/* To search all of a list, or to build it anew. */
+static uint64_t length_of(const struct collection *list)
+{
+    return collection_bytes(list) + collection_count(list) * ELEMENT_LENGTH;
+}
+
+/* Many runs are not cut: the list is built anew. */
+static uint64_t work_to_remove(const struct kv_call *call, uint64_t runs, uint64_t length)
+{
+    const uint64_t cuts = work_times(runs, CUT_LENGTH);
+
+    return call->opcode != KV_CALL_LREM ? 0 : 2 * (cuts < length ? cuts : length);
+}
+
+/* Stops when it has passed more than `length_max`. */
+static struct matches find_matches(const struct job *job, const struct collection *list,
+                                   uint64_t length_max)
+{
+    const bool is_backwards = job->call->numbers[0] < 0;
+    const uint64_t most = matches_max(job->call), seen_max = search_max(job->call);
+    const uint32_t count = collection_count(list);
+    const uint32_t seen = seen_max < count ? (uint32_t)seen_max : count;
+    struct kv_argument arguments[2]; /* key, element */
+    struct element element;
+    struct walk walk;
+
+    job_arguments(job, arguments, 2);
+    struct matches found = { .wanted = arguments[1] };
+    bool is_in_run = false;
+    collection_walk(&walk, list, is_backwards ? count - seen : 0, seen, is_backwards);
+    for (uint32_t i = 0;
+         found.count < most && found.passed <= length_max && collection_next(&walk, &element);
+         i++) {
+        const uint32_t place = is_backwards ? count - 1 - i : i;
+        const bool is_equal = job_is_same(&element.name, &found.wanted);
+        found.passed += ELEMENT_LENGTH + element.name.size;
+        found.runs += is_equal && !is_in_run;
+        is_in_run = is_equal;
+        if (!is_equal)
+            continue;
+        found.from = found.count == 0 || is_backwards ? place : found.from;
+        found.to = found.count == 0 || !is_backwards ? place + 1 : found.to;
+        found.count++;
+    }
+    return found;
+}
+
+/* Whether nodes below level 5 refuse the change. */
+static bool is_too_long(const struct job *job, const struct collection *list,
+                        const struct matches *found)
+{
+    if (job->call->opcode != KV_CALL_LREM)
+        return found->passed > OLD_LENGTH_MAX;
+    return found->passed + found->runs * CUT_LENGTH > OLD_LENGTH_MAX &&
+           length_of(list) > OLD_LENGTH_MAX;
+}
+
+/* A search may end at the first element or at the last, so it is not refused beforehand. Returns false
+ * if it has answered with an error. */
+static bool search(const struct kv *kv, const struct job *job, const struct collection *list,
+                   struct matches *found)
+{
+    const bool is_old = !kv->store->limits.is_level_5 && job->call->opcode != KV_CALL_LPOS;
+    const uint64_t length_max = is_old ? OLD_LENGTH_MAX : work_left(kv, job) * LENGTH_A_WORK;
+
+    *found = find_matches(job, list, length_max);
+    work_count(kv, job, found->passed / LENGTH_A_WORK);
+    if (is_old ? is_too_long(job, list, found) : found->passed > length_max) {
+        work_refuse(job, is_old ? KV_BOUND_OLD_SEARCH : KV_BOUND_WORK);
+        return false;
+    }
+    return work_take(kv, job, work_to_remove(job->call, found->runs, length_of(list)));
+}
+
+/* Most searches end early, and those of a pipeline are to share entries. So a change is guessed to be as
+ * little work as is safe if each goes to the end. Not so for nodes below level 5, which it would stall. */
+uint64_t cost_search(const struct estimate *estimate)
+{
+    const struct kv_call *call = estimate->call;
+    struct opened list;
+
+    job_open_key(estimate->kv, &(struct job){ .call = call }, &estimate->key, &list);
+    const uint64_t all = collection_count(&list.elements) + estimate->pending.grown;
+    const uint64_t count = search_max(call) < all ? search_max(call) : all;
+    const uint64_t some = work_times(count, collection_longest(&list.elements) + ELEMENT_LENGTH);
+    uint64_t length = length_of(&list.elements) + estimate->pending.collection;
+
+    if (call->opcode == KV_CALL_LPOS && some < length)
+        length = some;
+    if (!estimate->kv->store->limits.is_level_5 && length > OLD_LENGTH_MAX)
+        length = OLD_LENGTH_MAX;
+    estimate->cost->work = length / LENGTH_A_WORK + work_to_remove(call, matches_max(call), length);
+    if (estimate->kv->store->limits.is_level_5 && call->opcode != KV_CALL_LPOS)
+        estimate->cost->work /= KV_WORK_MAX / 2 / KV_BATCH_WORK;
+    return count;
+}
+
+void job_insert_element(struct kv *kv, const struct job *job)
+{
+    struct kv_argument arguments[3]; /* key, element to look for, new element */
+    struct opened list;
+
+    job_arguments(job, arguments, 3);
+    if (job_is_too_long(job, arguments[2].size))
+        return;
+    job_open(kv, job, &list);
+    const uint32_t count = collection_count(&list.elements);
+    struct matches found;
+    if (!search(kv, job, &list.elements, &found))
+        return;
+    if (found.count == 0) {
+        job_tell_number(job, count == 0 ? 0 : -1);
+        return;
+    }
+    insert(kv, &list, job_has(job, KV_AT_RIGHT) ? found.to : found.from, &arguments[2]);
+    job_end_change(kv, &list);
+    job_tell_number(job, (int64_t)count + 1);
+}
+
+/* How many of the next elements are equal to `wanted`. */
+static uint32_t count_next(struct walk *walk, const struct kv_argument *wanted)
+{
+    struct element element;
+    uint32_t count = 0;
+
+    while (collection_next(walk, &element) && job_is_same(&element.name, wanted))
+        count++;
+    return count;
+}
+
+static void cut_runs(struct kv *kv, struct opened *list, const struct matches *found)
+{
+    uint32_t from = found->from, to = found->to;
+    struct walk walk;
+
+    for (uint32_t left = found->runs; left > 0; left--) {
+        collection_walk(&walk, &list->elements, from, to - from, false);
+        from = find_next(&walk, &found->wanted);
+        const uint32_t count = 1 + count_next(&walk, &found->wanted);
+        cut(kv, list, from, count);
+        to -= count;
+    }
+}
+
+/* Builds the list anew without the matches; `size` bytes are left. They are copied first, since pages
+ * move while others are made. */
+static void build_without(struct kv *kv, struct opened *list, const struct matches *found,
+                          uint64_t size)
+{
+    const uint32_t count = collection_count(&list->elements);
+    uint8_t *kept = job_scratch(kv, size), *end = kept;
+    struct builder builder;
+    struct element element;
+    struct walk walk;
+
+    job_begin_change(kv, list);
+    collection_walk(&walk, &list->elements, 0, count, false);
+    for (uint32_t i = 0; collection_next(&walk, &element); i++)
+        if (i < found->from || i >= found->to || !job_is_same(&element.name, &found->wanted))
+            end += string_pack(&element.name, end);
+    builder_start(&builder, kv->items.pages, &kv->memory, KV_TYPE_LIST, count - found->count);
+    for (const uint8_t *next = kept; next < end; next += string_size(next))
+        (void)builder_add(&builder, next);
+    builder_release(&builder);
+    job_scratch_release(kv, kept, size);
+
+    const struct collection_value old = collection_value(&list->elements);
+    collection_drop(kv->items.pages, &old);
+    list->elements = builder.collection;
+}
+
+/* The number says how many: 0: all; negative: from the end on. */
+void job_remove_equal(struct kv *kv, const struct job *job)
+{
+    struct opened list;
+
+    job_open(kv, job, &list);
+    struct matches found;
+    if (!search(kv, job, &list.elements, &found))
+        return;
+    const uint64_t left = collection_bytes(&list.elements) -
+                          (uint64_t)found.count * string_packed_size(found.wanted.size);
+    if (left > COLLECTION_PACKED_MAX && found.runs * CUT_LENGTH > length_of(&list.elements))
+        build_without(kv, &list, &found, left);
+    else
+        cut_runs(kv, &list, &found);
+    job_end_change(kv, &list);
+    job_tell_number(job, found.count);
+}
+
+/* The call's numbers are the first match that is wanted, from the end on if it is negative, and how
+ * many are, 0: all. An array starts with its length, so the matches are counted first. */
+void job_find_element(const struct kv *kv, const struct job *job)
+{
+    const uint64_t skipped = magnitude(job->call) - 1;
+    struct opened list;
+    struct walk walk;
+
+    job_open(kv, job, &list);
+    struct matches found;
+    if (!search(kv, job, &list.elements, &found))
+        return;
+    const uint32_t told = found.count > skipped ? found.count - (uint32_t)skipped : 0;
+    if (!told_fits(kv->store, job, (uint64_t)told * TOLD_PIECE_BYTES))
+        return;
+    if (job_has(job, KV_TO_GIVEN))
+        job_tell_array(job, told);
+    else if (told == 0)
+        job_tell(job, KV_ANSWER_NULL);
+    collection_walk(&walk, &list.elements, found.from, found.to - found.from,
+                    job->call->numbers[0] < 0);
+    for (uint32_t i = 0; told > 0 && i < found.count; i++) {
+        const uint32_t place = find_next(&walk, &found.wanted);
+        if (i >= skipped)
+            job_tell_number(job, place);
+    }
+}

@@ -1,0 +1,253 @@
+/* Calls about several sets, or sorted sets. */
+#include "kv/collection/set_builder.h"
+#include "kv/op/context.h"
+#include "kv/op/work.h"
+
+void job_move_member(struct kv *kv, const struct job *job)
+{
+    struct kv_argument arguments[3]; /* from, to, member */
+    struct element member;
+    struct opened set;
+
+    job_arguments(job, arguments, 3);
+    job_open(kv, job, &set);
+    bool exists = collection_get(&set.elements, &arguments[2], &member);
+    if (exists && !job_is_same(&arguments[0], &arguments[1])) {
+        job_begin_change(kv, &set);
+        (void)collection_remove(&set.elements, &arguments[2]);
+        job_end_change(kv, &set);
+        job_open_key(kv, job, &arguments[1], &set);
+        if (!collection_get(&set.elements, &arguments[2], &member)) {
+            (void)job_put(kv, &set, &(struct element){ .name = arguments[2] });
+            job_end_change(kv, &set);
+        }
+    }
+    job_tell_number(job, exists);
+}
+
+/* -- Combining --------------------------------------------------------------------------------- */
+
+/* A set or a sorted set that a call combines with others. */
+struct source {
+    struct collection_value value;
+    double weight;
+};
+_Static_assert(sizeof(struct source) <= JOB_SOURCE_BYTES, "kv/op/cost.c counts that");
+
+struct sources {
+    struct pages *pages;
+    enum kv_set_combination how;
+    enum kv_aggregate scores;
+    uint32_t count;
+    struct source *list;
+    uint32_t from; /* whose members are visited */
+    struct members members;
+};
+
+/* Opens the sets that the call's arguments from `first` on name: `group` arguments each, the second
+ * of which is a weight. */
+static void open_sources(const struct kv *kv, const struct job *job, uint32_t first, uint32_t group,
+                         struct sources *sources)
+{
+    struct kv_argument argument;
+    struct found found;
+    size_t at = 0;
+
+    *sources = (struct sources){ .pages = kv->items.pages };
+    sources->count = job->call->count / group - first;
+    sources->list = (struct source *)memory_alloc(&sources->pages->memory,
+                                                  sources->count * sizeof *sources->list);
+    for (uint32_t i = 0; kv_call_next(job->call, &at, &argument); i++) {
+        if (i / group < first)
+            continue;
+        struct source *source = &sources->list[i / group - first];
+        if (i % group == 0) {
+            *source = (struct source){ { KV_TYPE_SET, false, (const uint8_t *)"", 0 }, 1 };
+            if (job_find(kv, &argument, &found))
+                source->value = kv_collection_of(&found.item);
+        } else {
+            source->weight = job_read_score(&argument);
+        }
+    }
+}
+
+static void close_sources(const struct sources *sources)
+{
+    memory_release(&sources->pages->memory, sources->list, sources->count * sizeof *sources->list);
+}
+
+/* Returns `set`. */
+static const struct collection *open_set(const struct sources *sources, uint32_t i,
+                                         struct collection *set)
+{
+    memory_step(&sources->pages->memory);
+    collection_open(set, sources->pages, &sources->list[i].value);
+    return set;
+}
+
+/* The set that has all members of the intersection, with the least others. */
+static uint32_t find_smallest(const struct sources *sources)
+{
+    uint32_t smallest = 0, least = UINT32_MAX;
+    struct collection set;
+
+    for (uint32_t i = 0; i < sources->count; i++) {
+        const uint32_t count = collection_count(open_set(sources, i, &set));
+        smallest = count < least ? i : smallest;
+        least = count < least ? count : least;
+    }
+    return smallest;
+}
+
+/* A member of a set has the score 1. */
+static double weighted(const struct source *source, const struct element *member)
+{
+    const bool is_set = source->value.type == KV_TYPE_SET;
+    const double score = source->weight * (is_set ? 1 : member->score);
+
+    return score == score ? score : 0; /* 0 times infinity */
+}
+
+/* Whether what one set has belongs to an intersection or a difference: looks it up in the others.
+ * Adds their scores. */
+static bool belongs(const struct sources *sources, struct element *member)
+{
+    const bool is_wanted = sources->how == KV_SETS_INTERSECT;
+    struct collection set;
+    struct element found;
+
+    for (uint32_t i = 0; i < sources->count; i++) {
+        if (i == sources->from)
+            continue;
+        if (collection_get(open_set(sources, i, &set), &member->name, &found) != is_wanted)
+            return false;
+        if (is_wanted)
+            member->score =
+                score_join(sources->scores, member->score, weighted(&sources->list[i], &found));
+    }
+    return true;
+}
+
+static void visit(void *context, const struct element *element)
+{
+    struct sources *sources = (struct sources *)context;
+    struct element member = { .name = element->name };
+
+    member.score = weighted(&sources->list[sources->from], element);
+    if (sources->how == KV_SETS_UNITE || belongs(sources, &member))
+        members_add(&sources->members, &member);
+}
+
+/* What the members of set `i` take in the result, at most. Those of a set get a score if others have
+ * one. */
+static void make_room(const struct sources *sources, uint32_t i, enum kv_type type,
+                      struct members_room *room)
+{
+    struct collection set;
+    const uint64_t count = collection_count(open_set(sources, i, &set));
+
+    room->count += count;
+    room->bytes += collection_bytes(&set) + (set.type != type ? JOB_SCORE_BYTES * count : 0);
+}
+
+/* Whether the entry has the work left for the sets from `sources->from` up to `end`. If not, answers
+ * with an error. Below level 5 all is allowed that can be counted. */
+static bool may_combine(const struct kv *kv, const struct job *job, const struct sources *sources,
+                        uint32_t end)
+{
+    const uint32_t others = sources->how == KV_SETS_UNITE ? 0 : sources->count - 1;
+    struct members_room all = { 0 };
+
+    for (uint32_t i = sources->from; i < end; i++)
+        make_room(sources, i, sources->list[i].value.type, &all);
+    if (all.count >= UINT32_MAX) {
+        work_refuse(job, KV_BOUND_WORK);
+        return false;
+    }
+    return work_take(
+        kv, job, work_to_build(all.count, all.bytes) + work_to_look(all.count, all.bytes, others));
+}
+
+/* A set that is named again adds nothing to a union without scores. An entry below level 5 may name
+ * one so often that no memory would hold all copies. */
+static bool is_repeated(const struct sources *sources, uint32_t i, enum kv_type type)
+{
+    return type == KV_TYPE_SET && sources->how == KV_SETS_UNITE && i > 0 &&
+           sources->list[i].value.bytes == sources->list[i - 1].value.bytes;
+}
+
+/* Visits the members of the sets from `sources->from` up to `end`. */
+static void build(struct sources *sources, uint32_t end, enum kv_type type,
+                  struct collection *result)
+{
+    struct members_room room = { 0 };
+    struct collection set;
+
+    for (uint32_t i = sources->from; i < end; i++)
+        if (!is_repeated(sources, i, type))
+            make_room(sources, i, type, &room);
+    members_start(&sources->members, sources->pages, type, &room);
+    for (; sources->from < end; sources->from++)
+        if (!is_repeated(sources, sources->from, type))
+            collection_each(open_set(sources, sources->from, &set), visit, sources);
+    members_end(&sources->members, sources->scores, result);
+}
+
+/* Of the members of one set, or of all if they are united. */
+static bool combine(const struct kv *kv, const struct job *job, uint32_t first,
+                    struct collection *result)
+{
+    const bool has_scores = job_takes_type(job->call, KV_TYPE_SORTED_SET);
+    struct sources sources;
+
+    open_sources(kv, job, first, has_scores ? 2 : 1, &sources);
+    sources.how = (enum kv_set_combination)job->call->numbers[0];
+    sources.scores = (enum kv_aggregate)job->call->numbers[1];
+    sources.from = sources.how == KV_SETS_INTERSECT ? find_smallest(&sources) : 0;
+    const uint32_t end = sources.how == KV_SETS_UNITE ? sources.count : sources.from + 1;
+    const bool is_allowed = may_combine(kv, job, &sources, end);
+    if (is_allowed)
+        build(&sources, end, has_scores ? KV_TYPE_SORTED_SET : KV_TYPE_SET, result);
+    close_sources(&sources);
+    return is_allowed;
+}
+
+void job_combine_sets(const struct kv *kv, const struct job *job)
+{
+    const bool has_scores = job_takes_type(job->call, KV_TYPE_SORTED_SET);
+
+    job_tell_result(kv, job, combine, has_scores ? job_tell_scored : job_tell_members);
+}
+
+void job_store_sets(struct kv *kv, const struct job *job)
+{
+    job_store_result(kv, job, combine);
+}
+
+/* With a limit it may end early, so only the members up to that are sure to be looked for. */
+void job_count_common(const struct kv *kv, const struct job *job)
+{
+    const uint64_t most = job->call->numbers[0] > 0 ? (uint64_t)job->call->numbers[0] : UINT64_MAX;
+    const uint64_t work_max = work_left(kv, job);
+    uint64_t common = 0, work = 0;
+    struct sources sources;
+    struct collection set;
+    struct element member;
+    struct walk walk;
+
+    open_sources(kv, job, 0, 1, &sources);
+    sources.from = find_smallest(&sources);
+    const uint32_t count = collection_count(open_set(&sources, sources.from, &set));
+    const bool may_fit = work_to_look(count < most ? count : most, 0, sources.count) <= work_max;
+    collection_walk(&walk, &set, 0, count, false);
+    while (may_fit && common < most && work <= work_max && collection_next(&walk, &member)) {
+        common += belongs(&sources, &member);
+        work += work_to_look(1, member.name.size, sources.count);
+    }
+    work_count(kv, job, work);
+    if (may_fit && work <= work_max)
+        job_tell_number(job, (int64_t)common);
+    else
+        work_refuse(job, KV_BOUND_WORK);
+    close_sources(&sources);
+}

@@ -1,0 +1,181 @@
+/* Calls that read the last changes: XREAD, XLEN and XINFO STREAM of raftkv.changes. */
+#include "kv/types/stream.h"
+
+/* An answer ends behind the change with which it has so many bytes: readers ask again anyway, and no
+ * turn may take long. */
+#define TOLD_MAX (256u << 10)
+/* The pieces of a change, and their bytes but those of the key. */
+#define CHANGE_TOLD (12 * JOB_ANSWER_BYTES + 2 * STREAM_ID_TEXT_MAX + 64u)
+
+/* -- What is told ------------------------------------------------------------------------------ */
+
+static struct stream_id id_of(const struct kv_change_id *id)
+{
+    return (struct stream_id){ id->entry, id->place };
+}
+
+struct stream_id changes_last(const struct kv *kv)
+{
+    return id_of(&kv->store->changes->last);
+}
+
+static void tell_text(const struct job *job, const char *text)
+{
+    job_tell_bytes(job, (const uint8_t *)text, (uint32_t)strlen(text));
+}
+
+static void tell_change(const struct job *job, const struct change *change)
+{
+    const struct kv_event *event = &change->event;
+    const struct stream_id id = id_of(&change->id);
+    const bool has_key = event->key.size > 0 || event->type != '\0';
+
+    job_tell_array(job, 2);
+    stream_tell_id(job, &id);
+    job_tell_array(job, 4 + 2u * has_key + 2u * (event->version != 0));
+    tell_text(job, "event");
+    tell_text(job, event->name);
+    tell_text(job, "database");
+    job_tell_cursor(job, event->database);
+    if (has_key) {
+        tell_text(job, "key");
+        job_tell_bytes(job, event->key.bytes, event->key.size);
+    }
+    if (event->version != 0) {
+        tell_text(job, "version");
+        job_tell_cursor(job, event->version);
+    }
+}
+
+/* -- XREAD ------------------------------------------------------------------------------------- */
+
+/* What XREAD wants. */
+struct news {
+    struct changes_walk from;
+    uint32_t count;
+    uint64_t told; /* bytes */
+};
+
+/* The changes after an id of 16 bytes; of 1 byte: the last one; without an id: none. Returns false if
+ * some of them are missing. */
+static bool find_news(const struct kv *kv, const struct kv_argument *after, int64_t most,
+                      struct news *news)
+{
+    const struct changes *changes = kv->store->changes;
+    struct changes_walk walk = { changes, changes->count, 0 };
+    struct change change;
+
+    *news = (struct news){ .count = 0 };
+    if (after->size == 16) {
+        const struct stream_id id = stream_read_id(after);
+        if (!changes_from(changes, &(struct kv_change_id){ id.ms, id.seq }, &walk))
+            return false;
+    } else if (after->size == 1) {
+        changes_from_last(changes, &walk);
+    }
+    news->from = walk;
+    while ((most == 0 || news->count < most) && news->told < TOLD_MAX &&
+           changes_next(&walk, &change)) {
+        news->count++;
+        news->told += CHANGE_TOLD + change.event.key.size;
+    }
+    return true;
+}
+
+uint32_t changes_count_news(const struct kv *kv, const struct job *job,
+                            const struct kv_argument *after)
+{
+    struct news news;
+
+    return find_news(kv, after, job->call->numbers[0], &news) ? news.count : CHANGES_MISSING;
+}
+
+void changes_tell_news(const struct kv *kv, const struct job *job, const struct kv_argument *after)
+{
+    struct change change;
+    struct news news;
+
+    (void)find_news(kv, after, job->call->numbers[0], &news);
+    job_tell_array(job, news.count);
+    for (uint32_t i = 0; i < news.count && changes_next(&news.from, &change); i++)
+        tell_change(job, &change);
+}
+
+struct text {
+    uint8_t bytes[256];
+    uint32_t size;
+};
+
+static void add(struct text *text, const char *piece, const struct kv_change_id *id)
+{
+    const uint32_t size = (uint32_t)strlen(piece);
+    const struct stream_id told = id_of(id);
+    uint8_t digits[STREAM_ID_TEXT_MAX];
+    const uint32_t from = stream_print_id(&told, digits);
+
+    memcpy(text->bytes + text->size, piece, size);
+    memcpy(text->bytes + text->size + size, digits + from, sizeof digits - from);
+    text->size += size + (uint32_t)sizeof digits - from;
+}
+
+void changes_tell_missing(const struct kv *kv, const struct job *job)
+{
+    const struct changes *changes = kv->store->changes;
+    struct text text = { .size = 0 };
+
+    add(&text, "GONE the changes up to ", &changes->missing);
+    add(&text,
+        " are not known here any more: ask another node, or read all keys again and go on from ",
+        &changes->last);
+    job_tell_answer(job, &(struct kv_answer){
+                             .type = KV_ANSWER_REFUSAL, .bytes = text.bytes, .size = text.size });
+}
+
+uint64_t changes_told(const struct estimate *estimate, const struct kv_argument *after)
+{
+    struct news news;
+
+    if (estimate->pending.grown > 0) /* by changes that are still to come */
+        return TOLD_MAX + CHANGE_TOLD + KV_KEY_SIZE_MAX;
+    return find_news(estimate->kv, after, estimate->call->numbers[0], &news) ? news.told : 0;
+}
+
+/* -- XINFO STREAM ------------------------------------------------------------------------------ */
+
+static void tell_edge(const struct job *job, const char *word, struct changes_walk walk)
+{
+    struct change change;
+
+    tell_text(job, word);
+    if (changes_next(&walk, &change))
+        tell_change(job, &change);
+    else
+        job_tell(job, KV_ANSWER_NULL);
+}
+
+void changes_tell_info(const struct kv *kv, const struct job *job)
+{
+    const struct changes *changes = kv->store->changes;
+    const struct changes_walk all = { changes, 0, 0 };
+    struct changes_walk walk = all, last;
+    struct change first = { .id = { 0, 0 } };
+
+    if (job->call->numbers[0] != KV_INFO_STREAM) {
+        job_tell_error(job, KV_IS_CHANGES);
+        return;
+    }
+    (void)changes_next(&walk, &first);
+    changes_from_last(changes, &last);
+    job_tell_answer(job, &(struct kv_answer){ KV_ANSWER_MAP, .number = 10 });
+    stream_tell_summary(job, &(struct stream_summary){
+                                 .count = changes->length,
+                                 .added = changes->length,
+                                 .first = id_of(&first.id),
+                                 .last = id_of(&changes->last),
+                                 .deleted = id_of(&changes->missing),
+                             });
+    tell_text(job, "groups");
+    job_tell_number(job, 0);
+    tell_edge(job, "first-entry", all);
+    tell_edge(job, "last-entry", last);
+}

@@ -1,0 +1,160 @@
+/* The fields of entries. Most entries of a stream have the same ones, in the same order, and their names
+ * may be longer than their values. So a long stream has up to SETS_MAX sets of names, and an entry names
+ * its set instead:
+ *
+ *     SHARED, number of the set, values
+ *
+ * A set stays as long as its stream. Names are shared if that saves much; and only if the values have
+ * a byte each, on average: so an answer is never much longer than the elements that it tells, which
+ * costs rely on (told_by() in kv/types/stream.c). */
+#include "kv/op/work.h"
+#include "kv/types/stream.h"
+
+#define SHARED STREAM_SHARED
+#define SETS_MAX STREAM_SETS_MAX
+#define SETS_FROM_BYTES 1024u /* of a stream */
+#define NAMES_MIN 16u         /* bytes of a set */
+#define NAMES_MAX 239u
+
+/* What is left to read of an entry. */
+struct fields {
+    bool are_shared;
+    struct kv_argument names, values; /* without shared names, `values` has both */
+};
+
+static void skip(struct kv_argument *strings, uint32_t size)
+{
+    strings->bytes += size;
+    strings->size -= size;
+}
+
+static struct fields fields_of(const struct stream *stream, struct stream_names *names,
+                               const struct element *entry)
+{
+    struct fields fields = { .values = entry->value };
+
+    if (fields.values.bytes[0] != SHARED)
+        return fields;
+    const uint64_t set = fields.values.bytes[1];
+    if (names->set != set) {
+        const struct stream_name name = stream_name(STREAM_NAMES, &set, 1, NULL);
+        *names = (struct stream_names){ set, stream_text(stream, &name) };
+    }
+    skip(&fields.values, 2);
+    fields.are_shared = true;
+    fields.names = names->strings;
+    return fields;
+}
+
+/* Names that a file lacks are empty. */
+static bool next_field(struct fields *fields, struct element *field)
+{
+    struct element name = { .name = { (const uint8_t *)"", 0 } };
+
+    if (fields->values.size == 0)
+        return false;
+    if (!fields->are_shared) {
+        skip(&fields->values,
+             element_decode(KV_TYPE_HASH, fields->values.bytes, fields->values.size, field));
+        return true;
+    }
+    skip(&fields->names,
+         element_decode(KV_TYPE_LIST, fields->names.bytes, fields->names.size, &name));
+    skip(&fields->values,
+         element_decode(KV_TYPE_LIST, fields->values.bytes, fields->values.size, field));
+    *field = (struct element){ .name = name.name, .value = field->name };
+    return true;
+}
+
+void stream_tell_entry(const struct job *job, const struct stream *stream,
+                       struct stream_names *names, const struct element *entry)
+{
+    struct element field;
+    uint32_t count = 0;
+
+    /* A change may tell one entry many times. That is work only where somebody listens. */
+    if (job->listener == NULL || !told_fits(stream->kv->store, job, 1))
+        return;
+    const struct stream_id id = stream_id_of(entry);
+    struct fields fields = fields_of(stream, names, entry), counted = fields;
+    while (next_field(&counted, &field))
+        count++;
+    job_tell_array(job, 2);
+    stream_tell_id(job, &id);
+    job_tell_array(job, 2 * count);
+    while (next_field(&fields, &field)) {
+        job_tell_bytes(job, field.name.bytes, field.name.size);
+        job_tell_bytes(job, field.value.bytes, field.value.size);
+        kv_step(stream->kv, 0);
+    }
+}
+
+uint64_t stream_told(const struct stream *stream, struct stream_names *names,
+                     const struct element *entry)
+{
+    struct fields fields = fields_of(stream, names, entry);
+    uint64_t told = 3 * JOB_ANSWER_BYTES + STREAM_ID_TEXT_MAX;
+    struct element field;
+
+    while (next_field(&fields, &field))
+        told += 2 * JOB_ANSWER_BYTES + field.name.size + field.value.size;
+    kv_step(stream->kv, entry->value.size);
+    return told;
+}
+
+/* -- Sharing ----------------------------------------------------------------------------------- */
+
+/* Packs the names of these fields, if they are to be shared; otherwise returns 0. */
+static uint32_t pack_names(const struct kv_argument *packed, uint8_t names[NAMES_MAX])
+{
+    struct fields fields = { .values = *packed };
+    uint32_t size = 0, count = 0, values = 0;
+    struct element field;
+
+    for (; next_field(&fields, &field); count++) {
+        if (field.name.size > NAMES_MAX || size + string_packed_size(field.name.size) > NAMES_MAX)
+            return 0;
+        size += string_pack(&field.name, names + size);
+        values += field.value.size;
+    }
+    return size >= NAMES_MIN && values >= count ? size : 0;
+}
+
+/* The set with these names; a new one if there is none; 0: there can be no more. */
+static uint8_t find_set(struct kv *kv, struct stream *stream, const struct kv_argument *names)
+{
+    const struct collection *elements = &stream->opened.elements;
+    const struct stream_name first = stream_name(STREAM_NAMES, NULL, 0, NULL);
+    const uint32_t place = stream_before(stream, &first), left = collection_count(elements) - place;
+    struct element element;
+    struct walk walk;
+    uint64_t set = 1;
+
+    collection_walk(&walk, elements, place, left < SETS_MAX ? left : SETS_MAX, false);
+    for (; collection_next(&walk, &element) && element.name.bytes[0] == STREAM_NAMES; set++)
+        if (job_is_same(&element.value, names))
+            return (uint8_t)set;
+    if (set > SETS_MAX || collection_bytes(elements) < SETS_FROM_BYTES)
+        return 0;
+    const struct stream_name name = stream_name(STREAM_NAMES, &set, 1, NULL);
+    stream_set_text(kv, stream, &name, names);
+    return (uint8_t)set;
+}
+
+struct kv_argument stream_share_names(struct kv *kv, struct stream *stream,
+                                      const struct kv_argument *packed, uint8_t *bytes)
+{
+    struct fields fields = { .values = *packed };
+    uint8_t names[NAMES_MAX];
+    struct element field;
+
+    const uint32_t size = pack_names(packed, names);
+    bytes[0] = SHARED;
+    bytes[1] = size > 0 ? find_set(kv, stream, &(struct kv_argument){ names, size }) : 0;
+    if (bytes[1] == 0)
+        return *packed;
+    struct kv_argument shared = { bytes, 2 };
+    while (next_field(&fields, &field))
+        shared.size += string_pack(&field.value, bytes + shared.size);
+    return shared;
+}

@@ -1,0 +1,512 @@
+/* Calls that tell about streams and their groups: XPENDING and XINFO. */
+#include "kv/op/work.h"
+#include "kv/types/stream_group.h"
+
+static void tell_consumer(const struct job *job, const struct stream *stream, uint64_t number)
+{
+    const struct stream_name called = stream_name(STREAM_CALLED, &number, 1, NULL);
+    const struct kv_argument name = stream_text(stream, &called);
+
+    job_tell_bytes(job, name.bytes, name.size);
+}
+
+/* -- XPENDING ---------------------------------------------------------------------------------- */
+
+/* How many entries are pending, the first and the last of them, and how many each consumer has. */
+static void tell_summary(const struct job *job, const struct stream *stream,
+                         const struct group *group)
+{
+    const struct range all = part_of(stream, STREAM_PENDING, group->number);
+    struct consumers consumers = consumers_of(stream, group);
+    uint32_t busy = 0;
+
+    job_tell_array(job, 4);
+    job_tell_number(job, (int64_t)all.size);
+    if (all.size == 0) {
+        job_tell(job, KV_ANSWER_NULL);
+        job_tell(job, KV_ANSWER_NULL);
+        job_tell(job, KV_ANSWER_NULL_ARRAY);
+        return;
+    }
+    const struct stream_id first = pending_at(stream, all.from);
+    const struct stream_id last = pending_at(stream, all.from + all.size - 1);
+    stream_tell_id(job, &first);
+    stream_tell_id(job, &last);
+    work_count(stream->kv, job, consumers.left.size * WORK_CHANGE);
+    while (consumers_next(&consumers))
+        busy += part_of(stream, STREAM_OWNED, consumers.consumer.number).size > 0;
+    job_tell_array(job, busy);
+    for (consumers = consumers_of(stream, group); consumers_next(&consumers);) {
+        const uint64_t count = part_of(stream, STREAM_OWNED, consumers.consumer.number).size;
+        if (count == 0)
+            continue;
+        job_tell_array(job, 2);
+        job_tell_bytes(job, consumers.name.bytes, consumers.name.size);
+        job_tell_cursor(job, count);
+    }
+}
+
+/* The pending entries that a call wants: of a group or a consumer, and between two ids. */
+struct wanted {
+    enum stream_part part;
+    uint64_t owner, now_ms, end;
+    struct stream_id from, to;
+};
+
+/* Tells them, or only counts them. */
+static uint32_t visit(const struct job *job, const struct stream *stream, const struct group *group,
+                      const struct wanted *wanted, bool is_told)
+{
+    const int64_t most = job->call->numbers[0], idle_min = job->call->numbers[1];
+    const uint32_t from = pending_before(stream, wanted->part, wanted->owner, &wanted->from);
+    struct element element;
+    struct walk walk;
+    uint32_t count = 0;
+
+    collection_walk(&walk, &stream->opened.elements, from, (uint32_t)wanted->end - from, false);
+    while (count < most && collection_next(&walk, &element)) {
+        const struct stream_id id = pending_id(&element);
+        struct pending pending = { .since_ms = wanted->now_ms };
+        if (stream_compare(&id, &wanted->to) > 0)
+            break;
+        if (wanted->part == STREAM_PENDING)
+            (void)stream_read(&element.value, &pending, sizeof pending);
+        else
+            (void)pending_find(stream, group, &id, &pending);
+        work_count(stream->kv, job, WORK_LOOK / 2);
+        const int64_t idle_ms = (int64_t)(wanted->now_ms - pending.since_ms);
+        if (idle_min > 0 && idle_ms < idle_min)
+            continue;
+        count++;
+        if (!is_told)
+            continue;
+        job_tell_array(job, 4);
+        stream_tell_id(job, &id);
+        tell_consumer(job, stream, pending.consumer);
+        job_tell_number(job, idle_ms > 0 ? idle_ms : 0);
+        job_tell_number(job, (int64_t)pending.times);
+    }
+    return count;
+}
+
+static void tell_pending(const struct kv *kv, const struct job *job, const struct stream *stream,
+                         const struct group *group)
+{
+    struct kv_argument arguments[5]; /* key, group, from, to, consumer */
+    struct wanted wanted = { STREAM_PENDING, group->number, stream_now(kv, job), .end = 0 };
+    struct consumer consumer;
+
+    job_arguments(job, arguments, job->call->count);
+    if (job->call->count == 5) {
+        if (!consumer_find(stream, group, &arguments[4], &consumer)) {
+            job_tell_array(job, 0);
+            return;
+        }
+        wanted.part = STREAM_OWNED;
+        wanted.owner = consumer.number;
+    }
+    const struct range all = part_of(stream, wanted.part, wanted.owner);
+    wanted.end = all.from + all.size;
+    wanted.from = stream_read_id(&arguments[2]);
+    wanted.to = stream_read_id(&arguments[3]);
+    job_tell_array(job, visit(job, stream, group, &wanted, false));
+    (void)visit(job, stream, group, &wanted, true);
+}
+
+void job_get_pending(const struct kv *kv, const struct job *job)
+{
+    struct kv_argument arguments[2]; /* key, group */
+    struct stream stream;
+    struct group group;
+
+    job_arguments(job, arguments, 2);
+    stream_open(kv, job, &arguments[0], &stream);
+    if (!group_find(&stream, &arguments[1], &group))
+        job_tell_error(job, KV_NO_GROUP);
+    else if (job->call->count == 2)
+        tell_summary(job, &stream, &group);
+    else
+        tell_pending(kv, job, &stream, &group);
+}
+
+/* -- XINFO ------------------------------------------------------------------------------------- */
+
+static void tell_map(const struct job *job, uint32_t pairs)
+{
+    job_tell_answer(job, &(struct kv_answer){ KV_ANSWER_MAP, .number = pairs });
+}
+
+static void tell_word(const struct job *job, const char *word)
+{
+    job_tell_bytes(job, (const uint8_t *)word, (uint32_t)strlen(word));
+}
+
+/* XSETID and XGROUP can set a count just below the highest number, and entries then take it beyond.
+ * It is told as the highest that these commands accept, so that an export can be imported. */
+static void tell_count(const struct job *job, const char *word, uint64_t count)
+{
+    tell_word(job, word);
+    job_tell_number(job, count < INT64_MAX ? (int64_t)count : INT64_MAX);
+}
+
+static void tell_id(const struct job *job, const char *word, const struct stream_id *id)
+{
+    tell_word(job, word);
+    stream_tell_id(job, id);
+}
+
+static void tell_name(const struct job *job, const struct kv_argument *name)
+{
+    tell_word(job, "name");
+    job_tell_bytes(job, name->bytes, name->size);
+}
+
+/* `count_1`: one more than the count; 0: unknown. */
+static void tell_known(const struct job *job, const char *word, uint64_t count_1)
+{
+    tell_word(job, word);
+    if (count_1 == 0)
+        job_tell(job, KV_ANSWER_NULL);
+    else
+        job_tell_number(job, (count_1 < INT64_MAX ? (int64_t)count_1 : INT64_MAX) - 1);
+}
+
+static void tell_lag(const struct job *job, const struct stream *stream, const struct group *group)
+{
+    int64_t lag;
+
+    tell_word(job, "lag");
+    if (group_lag(stream, group, &lag))
+        job_tell_number(job, lag);
+    else
+        job_tell(job, KV_ANSWER_NULL);
+}
+
+/* Redis also tells how large its tree is, with 100 entries a node. Nothing here looks like that. */
+#define NODE_ENTRIES 100
+
+void stream_tell_summary(const struct job *job, const struct stream_summary *summary)
+{
+    const uint64_t count = summary->count;
+    const uint64_t nodes = count / NODE_ENTRIES + (count % NODE_ENTRIES > 0);
+
+    tell_count(job, "length", count);
+    tell_count(job, "radix-tree-keys", nodes);
+    tell_count(job, "radix-tree-nodes", 1 + nodes);
+    tell_id(job, "last-generated-id", &summary->last);
+    tell_id(job, "max-deleted-entry-id", &summary->deleted);
+    tell_count(job, "entries-added", summary->added);
+    tell_id(job, "recorded-first-entry-id", &summary->first);
+}
+
+static void tell_stream(const struct job *job, const struct stream *stream)
+{
+    const uint32_t count = stream_entries(stream);
+
+    stream_tell_summary(job, &(struct stream_summary){
+                                 .count = count,
+                                 .added = stream->head.removed + count,
+                                 .first = count > 0 ? stream_id_at(stream, stream_first(stream))
+                                                    : (struct stream_id){ 0, 0 },
+                                 .last = stream_last(stream),
+                                 .deleted = stream->head.deleted,
+                             });
+}
+
+/* Walks over the groups of a stream. */
+struct groups {
+    const struct stream *stream;
+    uint32_t place, end;
+    struct kv_argument name;
+    struct group group;
+};
+
+static struct groups groups_of(const struct stream *stream)
+{
+    const struct stream_name first = stream_name(STREAM_GROUP, NULL, 0, NULL);
+    const struct stream_name behind = stream_name(STREAM_CONSUMER, NULL, 0, NULL);
+
+    return (struct groups){ stream,
+                            stream_before(stream, &first),
+                            stream_before(stream, &behind),
+                            { NULL, 0 },
+                            { .number = 0 } };
+}
+
+static bool next_group(struct groups *groups)
+{
+    struct element element;
+
+    if (groups->place == groups->end)
+        return false;
+    collection_at(&groups->stream->opened.elements, groups->place++, &element);
+    groups->name = (struct kv_argument){ element.name.bytes + 1, element.name.size - 1 };
+    (void)stream_read(&element.value, &groups->group, sizeof groups->group);
+    return true;
+}
+
+static void tell_edge(const struct job *job, const struct stream *stream, const char *word,
+                      uint32_t place)
+{
+    struct element entry;
+
+    tell_word(job, word);
+    if (stream_entries(stream) == 0) {
+        job_tell(job, KV_ANSWER_NULL);
+        return;
+    }
+    collection_at(&stream->opened.elements, place, &entry);
+    stream_tell_entry(job, stream, &(struct stream_names){ 0 }, &entry);
+}
+
+static void tell_short(const struct job *job, const struct stream *stream)
+{
+    const struct groups groups = groups_of(stream);
+
+    tell_map(job, 10);
+    tell_stream(job, stream);
+    tell_count(job, "groups", groups.end - groups.place);
+    tell_edge(job, stream, "first-entry", stream_first(stream));
+    tell_edge(job, stream, "last-entry", collection_count(&stream->opened.elements) - 1);
+}
+
+static void tell_groups(const struct job *job, const struct stream *stream)
+{
+    struct groups groups = groups_of(stream);
+
+    job_tell_array(job, groups.end - groups.place);
+    while (next_group(&groups)) {
+        const struct group *group = &groups.group;
+        tell_map(job, 6);
+        tell_name(job, &groups.name);
+        tell_count(job, "consumers", part_of(stream, STREAM_CONSUMER, group->number).size);
+        tell_count(job, "pending", part_of(stream, STREAM_PENDING, group->number).size);
+        tell_id(job, "last-delivered-id", &group->last);
+        tell_known(job, "entries-read", group->read_1);
+        tell_lag(job, stream, group);
+    }
+}
+
+static void tell_consumers(const struct kv *kv, const struct job *job, const struct stream *stream,
+                           const struct group *group)
+{
+    struct consumers consumers = consumers_of(stream, group);
+    const uint64_t now_ms = stream_now(kv, job);
+
+    job_tell_array(job, (uint32_t)consumers.left.size);
+    while (consumers_next(&consumers)) {
+        const struct consumer *consumer = &consumers.consumer;
+        const int64_t idle_ms = (int64_t)(now_ms - consumer->seen_ms);
+        const int64_t inactive_ms = (int64_t)(now_ms - (consumer->active_ms_1 - 1));
+        tell_map(job, 4);
+        tell_name(job, &consumers.name);
+        tell_count(job, "pending", part_of(stream, STREAM_OWNED, consumer->number).size);
+        tell_word(job, "idle");
+        job_tell_number(job, idle_ms > 0 ? idle_ms : 0);
+        tell_word(job, "inactive");
+        job_tell_number(job, consumer->active_ms_1 == 0 ? -1 : inactive_ms > 0 ? inactive_ms : 0);
+    }
+}
+
+/* -- XINFO STREAM FULL ------------------------------------------------------------------------- */
+
+/* The first pending entries of a group, or of one of its consumers: then without a name. */
+static void tell_all_pending(const struct job *job, const struct stream *stream,
+                             const struct group *group, const struct consumer *of)
+{
+    const struct range all = of == NULL ? part_of(stream, STREAM_PENDING, group->number)
+                                        : part_of(stream, STREAM_OWNED, of->number);
+    const uint64_t most = (uint64_t)job->call->numbers[1];
+    const uint64_t count = most > 0 && most < all.size ? most : all.size;
+
+    tell_count(job, "pel-count", all.size);
+    tell_word(job, "pending");
+    job_tell_array(job, (uint32_t)count);
+    for (uint64_t i = 0; i < count; i++) {
+        const struct stream_id id = pending_at(stream, all.from + i);
+        struct pending pending = { .times = 0 };
+        (void)pending_find(stream, group, &id, &pending);
+        job_tell_array(job, of == NULL ? 4 : 3);
+        stream_tell_id(job, &id);
+        if (of == NULL)
+            tell_consumer(job, stream, pending.consumer);
+        job_tell_number(job, (int64_t)pending.since_ms);
+        job_tell_number(job, (int64_t)pending.times);
+    }
+}
+
+static void tell_full_group(const struct job *job, const struct stream *stream,
+                            const struct groups *groups)
+{
+    const struct group *group = &groups->group;
+    struct consumers consumers = consumers_of(stream, group);
+
+    tell_map(job, 7);
+    tell_name(job, &groups->name);
+    tell_id(job, "last-delivered-id", &group->last);
+    tell_known(job, "entries-read", group->read_1);
+    tell_lag(job, stream, group);
+    tell_all_pending(job, stream, group, NULL);
+    tell_word(job, "consumers");
+    job_tell_array(job, (uint32_t)consumers.left.size);
+    while (consumers_next(&consumers)) {
+        const struct consumer *consumer = &consumers.consumer;
+        tell_map(job, 5);
+        tell_name(job, &consumers.name);
+        tell_count(job, "seen-time", consumer->seen_ms);
+        tell_count(job, "active-time", consumer->active_ms_1 - 1);
+        tell_all_pending(job, stream, group, consumer);
+    }
+}
+
+static void tell_full(const struct job *job, const struct stream *stream)
+{
+    const uint64_t most = (uint64_t)job->call->numbers[1];
+    const uint32_t count = stream_entries(stream);
+    struct groups groups = groups_of(stream);
+
+    tell_map(job, 9);
+    tell_stream(job, stream);
+    tell_word(job, "entries");
+    stream_tell_entries(
+        job, stream,
+        (struct range){ stream_first(stream), most > 0 && most < count ? most : count });
+    tell_word(job, "groups");
+    job_tell_array(job, groups.end - groups.place);
+    while (next_group(&groups))
+        tell_full_group(job, stream, &groups);
+}
+
+void job_stream_info(const struct kv *kv, const struct job *job)
+{
+    struct kv_argument arguments[2]; /* key, group */
+    struct stream stream;
+    struct group group;
+
+    job_arguments(job, arguments, job->call->count);
+    if (kv_is_changes(&arguments[0])) {
+        changes_tell_info(kv, job);
+        return;
+    }
+    stream_open(kv, job, &arguments[0], &stream);
+    if (!stream_exists(&stream)) {
+        job_tell_error(job, KV_NO_KEY);
+        return;
+    }
+    switch ((enum kv_stream_info)job->call->numbers[0]) {
+    case KV_INFO_STREAM:
+        tell_short(job, &stream);
+        break;
+    case KV_INFO_FULL:
+        tell_full(job, &stream);
+        break;
+    case KV_INFO_GROUPS:
+        tell_groups(job, &stream);
+        break;
+    case KV_INFO_CONSUMERS:
+        if (group_find(&stream, &arguments[1], &group))
+            tell_consumers(kv, job, &stream, &group);
+        else
+            job_tell_error(job, KV_NO_GROUP);
+        break;
+    case KV_INFO_UNREAD:
+        if (group_find(&stream, &arguments[1], &group))
+            job_tell_number(job, group_news(&stream, &group));
+        else
+            job_tell_error(job, KV_NO_GROUP);
+        break;
+    }
+}
+
+/* -- Costs ------------------------------------------------------------------------------------- */
+
+/* The size of an answer with a pending entry, or with a consumer, without its name. */
+#define PENDING_TOLD (16 * JOB_ANSWER_BYTES)
+/* So many consumers may get their first entry by writes under way. */
+#define CONSUMERS_SOON 1024u
+
+void cost_get_pending(const struct estimate *estimate)
+{
+    const bool is_summary = estimate->call->count == 2;
+    const struct job job = { .call = estimate->call };
+    struct stream stream;
+    struct group group;
+    uint64_t count = 0;
+
+    stream_open(estimate->kv, &job, &estimate->key, &stream);
+    if (group_find(&stream, &estimate->second, &group))
+        count = part_of(&stream, is_summary ? STREAM_CONSUMER : STREAM_PENDING, group.number).size;
+    if (estimate->call->numbers[1] > 0) /* it looks at all to find such as are idle */
+        estimate->cost->work = count * WORK_LOOK;
+    if (estimate->pending.longest > 0) /* writes under way may make entries pending */
+        count += is_summary ? CONSUMERS_SOON : stream_entries(&stream);
+    if (!is_summary && count > (uint64_t)estimate->call->numbers[0])
+        count = (uint64_t)estimate->call->numbers[0];
+    stream_tells(estimate, count * PENDING_TOLD);
+}
+
+/* The elements that are told besides entries, pending or not: groups, consumers, or with FULL both. */
+static struct range told_besides(const struct estimate *estimate, const struct stream *stream)
+{
+    struct group group;
+
+    switch ((enum kv_stream_info)estimate->call->numbers[0]) {
+    case KV_INFO_STREAM:
+    case KV_INFO_UNREAD:
+        break;
+    case KV_INFO_FULL:
+        return (struct range){ 0, part_of(stream, STREAM_PENDING, 0).from };
+    case KV_INFO_GROUPS: {
+        const struct groups groups = groups_of(stream);
+        return (struct range){ groups.place, groups.end - groups.place };
+    }
+    case KV_INFO_CONSUMERS:
+        if (group_find(stream, &estimate->second, &group))
+            return part_of(stream, STREAM_CONSUMER, group.number);
+        break;
+    }
+    return (struct range){ 0, 0 };
+}
+
+/* With FULL, the first pending entries of each group and each consumer. Those of a group come with the
+ * name of their consumer. */
+static uint64_t told_by_all_pending(const struct stream *stream, uint64_t most)
+{
+    const struct groups groups = groups_of(stream);
+    const uint64_t first = part_of(stream, STREAM_PENDING, 0).from;
+    const uint64_t all = part_of(stream, STREAM_OWNED, 0).from - first;
+    const uint64_t each = most > 0 && most < all ? most : all;
+    const uint64_t of_groups = (groups.end - groups.place) * each;
+    const uint64_t of_consumers = (first - groups.end) * each;
+
+    return (of_groups < all ? of_groups : all) * (PENDING_TOLD + KV_GROUP_NAME_MAX) +
+           (of_consumers < all ? of_consumers : all) * PENDING_TOLD;
+}
+
+void cost_stream_info(const struct estimate *estimate)
+{
+    const bool is_full = estimate->call->numbers[0] == KV_INFO_FULL;
+    const struct job job = { .call = estimate->call };
+    const uint64_t most = (uint64_t)estimate->call->numbers[1];
+    struct stream stream;
+
+    if (kv_is_changes(&estimate->key)) {
+        stream_tells(estimate, PENDING_TOLD * 8 + 2 * KV_KEY_SIZE_MAX);
+        return;
+    }
+    stream_open(estimate->kv, &job, &estimate->key, &stream);
+    const uint32_t first = stream_first(&stream), count = stream_entries(&stream);
+    const struct range besides = told_besides(estimate, &stream);
+    const uint64_t told = stream_bytes(&stream, besides) + besides.size * PENDING_TOLD;
+    stream_tells(estimate,
+                 PENDING_TOLD * 4 + 2 * told + (is_full ? told_by_all_pending(&stream, most) : 0));
+    for (uint32_t i = 0; i < 2 && !is_full; i++) { /* writes under way may add entries */
+        if (count == 0)
+            stream_tells(estimate, 0);
+        else
+            stream_tells_entries(estimate, &stream, (struct range){ first + i * (count - 1), 1 });
+    }
+    if (is_full)
+        stream_tells_entries(estimate, &stream,
+                             (struct range){ first, most > 0 && most < count ? most : count });
+}
