@@ -114,7 +114,7 @@ static void post_append(const struct raft *raft, const struct raft_peer *peer, u
  *
  * An append with entries also carries the open read rounds, so that their acknowledgement confirms
  * these rounds. Otherwise a write could be answered before an earlier read of its connection
- * (node/requests/waiting.c). If no round is open, a follower that is not asked gets no new round in
+ * (node/requests/pending.c). If no round is open, a follower that is not asked gets no new round in
  * its message: it would reply at once, and again when its disk is done. */
 void leader_on_send(struct raft *raft, const struct raft_event *event, struct raft_effects *effects)
 {

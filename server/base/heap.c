@@ -2,7 +2,7 @@
 
 #include <stdlib.h>
 
-#define CAPACITY_MIN 2u /* most heaps of wanted.h have one item */
+#define CAPACITY_MIN 2u /* most heaps of leader_queue.h have one item */
 
 static void put(const struct heap *heap, uint32_t place, struct heap_item *item)
 {

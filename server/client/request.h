@@ -6,7 +6,7 @@
  * To add a command about keys to the text protocol, add a row in `text.c`, and the printing of its
  * answer. To add another command, add its type as the last one here, the command in `text.c` or
  * `text_operator.c` and in the text of `unknown_command` in `text.c`, and a row in the table in
- * `server/node/requests/requests.c`. */
+ * `server/node/requests/dispatch.c`. */
 #pragma once
 
 #include <stdbool.h>

@@ -420,7 +420,7 @@ static bool others_hear_events(const struct node *node)
 
 /* Tells the other nodes at once what has committed, if their clients may wait for it: for an element,
  * a message or an event. The first entry of our term decides what became of the requests that the last
- * leader has left open there (outcomes.h). */
+ * leader has left open there (in_doubt.h). */
 static void tell_commit(struct node *node)
 {
     struct raft_event event = { .type = RAFT_TELL };

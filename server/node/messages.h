@@ -34,7 +34,7 @@ struct node_known {
     uint32_t id;
     bool is_linked;             /* connected: between on_up and on_down */
     uint64_t incarnation, boot; /* of the last connection; 0: there was none */
-    /* number of the newest stream that its process has begun (node/requests/streams.c) */
+    /* number of the newest stream that its process has begun (node/requests/forward/receiver.c) */
     uint64_t newest_stream;
     /* It was refused because it came back with another data directory. */
     bool is_refused;

@@ -114,7 +114,7 @@
  *
  *     32           stream (17; stream.h)
  *     32     8     number, and the boot numbers of both nodes added (mod 2^64)
- *     40     8     position; in the last frame of answers: see streams.h, else 0
+ *     40     8     position; in the last frame of answers: see receiver.h, else 0
  *     48     8     answers: 0, in the last frame the number of requests processed; requests: the
  *                  term in which the stream was opened
  *     56     1     answers

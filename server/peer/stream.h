@@ -14,7 +14,7 @@
 
 struct peer_stream {
     uint64_t number;   /* 1 to PEER_STREAM_NUMBER_MAX */
-    uint64_t position; /* of the first byte, in this direction; see also streams.h */
+    uint64_t position; /* of the first byte, in this direction; see also receiver.h */
     union {
         uint64_t taken; /* in the last frame of answers: how many requests were processed */
         uint64_t term;  /* of requests: in which the stream was opened */

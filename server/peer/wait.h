@@ -1,5 +1,5 @@
 /* What a node and the leader tell each other about clients that wait for an element
- * (server/node/requests/waits.h). */
+ * (server/node/requests/blocking/blocked_clients.h). */
 #pragma once
 
 #include <stdint.h>

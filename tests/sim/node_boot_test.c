@@ -6,7 +6,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "server/node/requests/deposed.h"
+#include "server/node/requests/forward/step_down.h"
 #include "tests/sim/machine/node_process.h"
 #include "tests/sim/machine/os_sim.h"
 

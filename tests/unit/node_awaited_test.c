@@ -1,5 +1,5 @@
 /* The table of the keys that clients wait for. The test stands in for those whom it tells. */
-#include "server/node/requests/awaited.h"
+#include "server/node/requests/blocking/blocked_keys.h"
 
 #include <check.h>
 #include <stdlib.h>

@@ -1,6 +1,6 @@
 /* What a node makes of the log for the requests that it has forwarded. The test is the leader: it
  * says which of them come into the log. */
-#include "server/node/requests/outcomes.h"
+#include "server/node/requests/forward/in_doubt.h"
 
 #include <check.h>
 #include <stdlib.h>

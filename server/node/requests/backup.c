@@ -2,7 +2,7 @@
  * role.
  *
  * The backup must have every write that any node acknowledged before the command. So the node asks
- * the leader up to which entry that is, as for a read (reads.h). If the newest snapshot covers that
+ * the leader up to which entry that is, as for a read (read_index.h). If the newest snapshot covers that
  * entry, it becomes the backup. Otherwise the node waits for the next snapshot, or for the one
  * after it if that was already under way. Only this connection waits.
  *

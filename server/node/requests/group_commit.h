@@ -9,7 +9,7 @@
  *   - then until as many connections have written as were answered with the last batch or had
  *     written by then; at most GROUP_GATHER_NS, since they may have nothing more to write.
  *
- * Clients for whom elements are taken (wanted.h) count only while nobody writes: what they wait for
+ * Clients for whom elements are taken (leader_queue.h) count only while nobody writes: what they wait for
  * is brought by those who do.
  *
  * A client that writes alone never waits, on any node. A batch that has half of its bytes or all of

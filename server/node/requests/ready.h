@@ -1,6 +1,6 @@
 /* /readyz: whether this node can answer a linearizable read now.
  *
- * The node finds out by asking the leader for an index, as for such a read (reads.h): a majority
+ * The node finds out by asking the leader for an index, as for such a read (read_index.h): a majority
  * must confirm the leader, and this node's store must have applied that index. The question costs
  * work for the leader and the nodes that confirm it. So there is one question at a time for all
  * requests, and its answer is valid for NODE_READY_MS. However many requests come, a node asks at

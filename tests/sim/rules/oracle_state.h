@@ -452,7 +452,7 @@ void elements_check_end(struct oracle *oracle);
 /* The request of an XREADGROUP; NULL: no client has asked for it. */
 struct group_read *elements_find_read(const struct oracle *oracle, const struct kv_call *call);
 
-/* The numbers of waits begin here (server/node/requests/waits.h); those of forwarded requests are lower, and belong to
+/* The numbers of waits begin here (server/node/requests/blocking/blocked_clients.h); those of forwarded requests are lower, and belong to
  * a term: in another one they may come again. */
 static inline bool is_of_wait(const struct kv_command *command)
 {

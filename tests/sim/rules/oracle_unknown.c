@@ -10,8 +10,8 @@
 #include <inttypes.h>
 
 #include "server/node/disk.h"
-#include "server/node/requests/deposed.h"
-#include "server/node/requests/outcomes.h"
+#include "server/node/requests/forward/in_doubt.h"
+#include "server/node/requests/forward/step_down.h"
 #include "tests/sim/rules/oracle_state.h"
 
 /* A node's clock may run at up to double speed. */

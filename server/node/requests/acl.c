@@ -1,0 +1,88 @@
+#include "server/node/requests/acl.h"
+
+#include <string.h>
+
+#include "server/client/encode.h"
+#include "server/client/redis/rights.h"
+#include "server/node/state.h"
+
+/* A new leader does not search more for changes of users, and applies all of it first. */
+#define SEARCHED_BYTES_MAX (1u << 20)
+
+const char node_lost_rights[] =
+    "NOPERM the rights of this user have changed while the request was under way";
+
+void node_tell_lost_rights(const struct kv_listener *listener)
+{
+    listener->tell(listener->context,
+                   &(struct kv_answer){ .type = KV_ANSWER_REFUSAL,
+                                        .bytes = (const uint8_t *)node_lost_rights,
+                                        .size = sizeof node_lost_rights - 1 });
+}
+
+void node_refresh_users(struct node *node)
+{
+    struct node_users *users = &node->users;
+
+    if ((users->known == node->kv && !users->have_changed) || node->kv == NULL ||
+        node->clients == NULL)
+        return;
+    clients_change_users(node->clients, node->kv);
+    users->known = node->kv;
+    users->have_changed = false;
+}
+
+static bool changes_users(const struct node *node, const struct entry *entry)
+{
+    const struct kv_breath breath = breath_of(&node->steps);
+    const uint8_t *bytes = entry->payload;
+    size_t left = entry->size - ENTRY_HEADER_SIZE;
+    struct kv_command command;
+
+    while (entry->kind == ENTRY_COMMANDS && left > 0) {
+        const size_t size = kv_command_check(bytes, left, &command, &breath);
+        if (size == 0)
+            return true; /* the store will refuse it */
+        const struct kv_call call = kv_command_call(&command);
+        if (call.opcode == KV_CALL_SET_USER || call.opcode == KV_CALL_DELETE_USERS)
+            return true;
+        bytes += size;
+        left -= size;
+    }
+    return false;
+}
+
+void node_find_changes_of_users(struct node *node)
+{
+    /* The first entry of its term changes none, and may have failed to reach the disk. */
+    const uint64_t first = node->applied_index + 1, last = node->raft.term_start_index - 1;
+    struct entry entry;
+    struct error error;
+
+    node->users.until = 0;
+    if (first <= last && storage_span(node->storage, first, last) > SEARCHED_BYTES_MAX) {
+        node->users.until = last;
+        return;
+    }
+    for (uint64_t index = first; index <= last; index++) {
+        if (storage_entry(node->storage, index, &entry, &error) < 0 || changes_users(node, &entry))
+            node->users.until = index;
+    }
+}
+
+bool node_awaits_users(const struct node *node)
+{
+    return node->applied_index < node->users.until;
+}
+
+bool node_has_rights(const struct node *node, uint64_t mark)
+{
+    return node_rights(node, mark) != &rights_of_nobody;
+}
+
+const struct rights *node_rights(const struct node *node, uint64_t mark)
+{
+    const struct rights *rights;
+
+    return clients_have_rights(node->clients, mark, &rights) ? rights : &rights_of_nobody;
+}

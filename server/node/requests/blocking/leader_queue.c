@@ -1,0 +1,841 @@
+#include "server/node/requests/blocking/leader_queue.h"
+
+#include <assert.h>
+#include <inttypes.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "raft/disks.h"
+#include "server/node/state.h"
+
+/* Waits that begin in one turn are served in the order in which they came. */
+#define ORDER_NS 1000000u
+
+/* A wait's place at one of its keys. */
+struct want {
+    struct heap_item in_key;
+    struct awaited_key *key;
+    struct waiter *waiter;
+};
+
+struct waiter {
+    struct list_link in_list; /* `fresh`, `returning` or `ended` */
+    struct wanted_home *home;
+    uint64_t number;
+    uint64_t after;  /* the first look shows all acknowledged writes, once this entry is applied */
+    uint64_t batch;  /* that has its call, if it is taken */
+    uint64_t ticket; /* of the read round after its end, if it is over */
+    bool moves;      /* it is a BLMOVE */
+    bool is_free;    /* it was looked for, and waits for an element */
+    bool is_taken;   /* a call was logged for it, and is not applied yet */
+    bool is_over;    /* its node wants to hear that it has ended */
+    bool has_left;   /* nobody waits any more */
+    bool goes_back;  /* to its node, which is passed over */
+    const char *no_space; /* why it is refused; NULL: it is not */
+    uint32_t want_count, size;
+    uint8_t *call;
+    struct want wants[];
+};
+
+#define WITHIN(at, type, member) ((type *)(void *)((char *)(at)-offsetof(type, member)))
+
+void node_wanted_init(struct node_wanted *wanted)
+{
+    list_init(&wanted->changed);
+    list_init(&wanted->fresh);
+    list_init(&wanted->returning);
+    list_init(&wanted->ended);
+}
+
+/* -- Keys -------------------------------------------------------------------------------------- */
+
+/* What a call takes or gives. */
+static enum awaited_kind kind_of(enum kv_opcode opcode)
+{
+    return opcode == KV_CALL_XREADGROUP                        ? AWAITED_GROUP
+           : opcode == KV_CALL_XADD                            ? AWAITED_GROUPS
+           : opcode == KV_CALL_ZMPOP || opcode == KV_CALL_ZADD ? AWAITED_SORTED_SET
+                                                               : AWAITED_LIST;
+}
+
+void node_wanted_changed(struct node *node, struct awaited_key *key)
+{
+    if ((key->free.count > 0 || key->kind == AWAITED_GROUPS) && !is_linked(&key->in_changed))
+        list_append(&node->wanted.changed, &key->in_changed);
+}
+
+static void keep_number(void *context, const struct kv_answer *answer)
+{
+    int64_t *number = context;
+
+    *number = answer->type == KV_ANSWER_NUMBER ? answer->number : -1;
+}
+
+/* How many elements the key has in the store; -1: its value is of another type, or its group has
+ * gone. */
+static int64_t count_there(const struct node *node, const struct awaited_key *key)
+{
+    static const enum kv_opcode counts[] = {
+        [AWAITED_LIST] = KV_CALL_LLEN,
+        [AWAITED_SORTED_SET] = KV_CALL_ZCARD,
+        [AWAITED_GROUP] = KV_CALL_XINFO,
+    };
+    struct kv_call call = { .opcode = counts[key->kind], .database = key->database };
+    int64_t number = 0;
+    const struct kv_listener listener = { .tell = keep_number, .context = &number };
+
+    kv_call_add(&call, key->bytes, key->size);
+    if (key->kind == AWAITED_GROUP) {
+        call.numbers[0] = KV_INFO_UNREAD;
+        kv_call_add(&call, key->bytes + key->size, key->group_size);
+    }
+    kv_ask(node->kv, &call, log_clock_ms(&node->clock, node->now_ns), &listener);
+    return number;
+}
+
+/* -- Waits ------------------------------------------------------------------------------------- */
+
+/* Puts the wait among those that are served at its keys, or takes it out. */
+static void line_up(struct waiter *waiter)
+{
+    for (uint32_t i = 0; i < waiter->want_count; i++) {
+        struct want *want = &waiter->wants[i];
+        if (waiter->is_free && waiter->home->state == WANTED_ABLE)
+            heap_add(&want->key->free, &want->in_key);
+        else
+            heap_remove(&want->key->free, &want->in_key);
+    }
+}
+
+/* Nothing more is logged for the wait, and its node is to be told so. */
+static void finish(struct node *node, struct waiter *waiter)
+{
+    waiter->is_free = false;
+    line_up(waiter);
+    list_remove(&waiter->in_list);
+    list_append(&node->wanted.ended, &waiter->in_list);
+}
+
+static void give_back(struct node *node, struct waiter *waiter)
+{
+    waiter->goes_back = true;
+    finish(node, waiter);
+}
+
+/* The wait has found nothing. */
+static void let_wait(struct node *node, struct waiter *waiter)
+{
+    list_remove(&waiter->in_list);
+    if (waiter->is_over) {
+        finish(node, waiter);
+    } else if (waiter->home->state == WANTED_NEEDS_SNAPSHOT) {
+        give_back(node, waiter);
+    } else {
+        waiter->is_free = true;
+        line_up(waiter);
+    }
+}
+
+static bool finds_something(const struct node *node, const struct waiter *waiter)
+{
+    for (uint32_t i = 0; i < waiter->want_count; i++)
+        if (count_there(node, waiter->wants[i].key) != 0)
+            return true;
+    return false;
+}
+
+static void look_again(struct node *node, const struct waiter *waiter)
+{
+    for (uint32_t i = 0; i < waiter->want_count; i++)
+        node_wanted_changed(node, waiter->wants[i].key);
+}
+
+static void free_waiter(struct node *node, struct waiter *waiter)
+{
+    for (uint32_t i = 0; i < waiter->want_count; i++) {
+        heap_remove(&waiter->wants[i].key->free, &waiter->wants[i].in_key);
+        awaited_let_go(node, waiter->wants[i].key);
+    }
+    waiter->home->waiters[WAIT_PLACE(waiter->number)] = NULL;
+    list_remove(&waiter->in_list);
+    free(waiter);
+}
+
+static struct waiter *find(const struct wanted_home *home, uint64_t number)
+{
+    const uint32_t place = WAIT_PLACE(number);
+    struct waiter *waiter = place < home->capacity ? home->waiters[place] : NULL;
+
+    return waiter != NULL && waiter->number == (number & ~WAIT_MINDS_TYPE) ? waiter : NULL;
+}
+
+struct waiter *node_wanted_find(const struct node *node, const struct kv_command *command)
+{
+    const struct wanted_home *homes = node->wanted.homes;
+
+    for (int i = 0; i < WANTED_HOMES_MAX && homes[i].identity != 0; i++)
+        if (homes[i].identity == command->client)
+            return find(&homes[i], command->sequence);
+    return NULL;
+}
+
+/* The arguments of XREADGROUP for each key: its name, an empty id, a group and a consumer. */
+#define GROUP_ARGUMENTS 4
+
+/* How many keys the call may take elements from. That of a wait that puts something back has none. */
+static uint32_t wants_of(const struct kv_call *call)
+{
+    switch (call->opcode) {
+    case KV_CALL_LMOVE:
+        return 1;
+    case KV_CALL_LMPOP:
+    case KV_CALL_ZMPOP:
+        return call->count;
+    case KV_CALL_XREADGROUP:
+        return call->count / GROUP_ARGUMENTS;
+    default:
+        return 0;
+    }
+}
+
+/* Holds the next of these keys. */
+static struct awaited_key *hold_next(struct node *node, const struct kv_call *call, size_t *offset)
+{
+    const enum awaited_kind kind = kind_of(call->opcode);
+    struct kv_argument name, rest, group = { (const uint8_t *)"", 0 };
+
+    (void)kv_call_next(call, offset, &name);
+    if (kind == AWAITED_GROUP)
+        (void)(kv_call_next(call, offset, &rest) && kv_call_next(call, offset, &group) &&
+               kv_call_next(call, offset, &rest));
+    return awaited_hold(node, kind, call->database, &name, &group);
+}
+
+static void reserve_place(struct wanted_home *home, uint32_t place)
+{
+    const uint32_t capacity = home->capacity;
+
+    if (place < capacity)
+        return;
+    while (home->capacity <= place)
+        home->capacity = home->capacity == 0 ? 16 : 2 * home->capacity;
+    home->waiters = realloc(home->waiters, home->capacity * sizeof(struct waiter *));
+    if (home->waiters == NULL)
+        abort();
+    memset(home->waiters + capacity, 0, (home->capacity - capacity) * sizeof(struct waiter *));
+}
+
+/* When the wait began. Its time on the way here is not known, but a node numbers its waits in order. */
+static uint64_t rank_of(struct node *node, struct wanted_home *home,
+                        const struct peer_wait *message)
+{
+    struct node_wanted *wanted = &node->wanted;
+    const uint64_t waited_ns = message->waited_ns;
+    uint64_t rank = waited_ns < node->now_ns ? node->now_ns - waited_ns : 0;
+
+    if (rank <= wanted->last_rank && wanted->last_rank - rank < ORDER_NS)
+        rank = wanted->last_rank + 1;
+    if (message->number > home->newest) {
+        rank = rank > home->newest_rank ? rank : home->newest_rank + 1;
+        home->newest = message->number;
+        home->newest_rank = rank;
+    }
+    wanted->last_rank = rank;
+    return rank;
+}
+
+static void add(struct node *node, struct wanted_home *home, const struct peer_wait *message,
+                const struct kv_call *call)
+{
+    const uint32_t count = wants_of(call), size = (uint32_t)kv_call_size(call);
+    const uint64_t rank = rank_of(node, home, message);
+    struct waiter *waiter = malloc(sizeof *waiter + count * sizeof *waiter->wants + size);
+    size_t offset = 0;
+
+    if (waiter == NULL)
+        abort();
+    *waiter = (struct waiter){ .home = home,
+                               .number = message->number,
+                               .after = node->raft.commit_index,
+                               .moves = call->opcode == KV_CALL_LMOVE,
+                               .want_count = count,
+                               .size = size,
+                               .call = (uint8_t *)(waiter->wants + count) };
+    kv_call_encode(call, waiter->call);
+    for (uint32_t i = 0; i < count; i++) {
+        waiter->wants[i] = (struct want){
+            .in_key.rank = rank,
+            .key = hold_next(node, call, &offset),
+            .waiter = waiter,
+        };
+    }
+    reserve_place(home, WAIT_PLACE(message->number));
+    struct waiter **place = &home->waiters[WAIT_PLACE(message->number)];
+    if (*place != NULL) /* its node has forgotten it by now */
+        free_waiter(node, *place);
+    *place = waiter;
+    list_append(count > 0 ? &node->wanted.fresh : &node->wanted.returning, &waiter->in_list);
+}
+
+/* -- Messages ---------------------------------------------------------------------------------- */
+
+static void forget_home(struct node *node, struct wanted_home *home)
+{
+    for (uint32_t i = 0; i < home->capacity; i++)
+        if (home->waiters[i] != NULL)
+            free_waiter(node, home->waiters[i]);
+    free(home->waiters);
+    buffer_release(&home->call);
+    home->waiters = NULL;
+    home->capacity = 0;
+    home->newest = home->newest_rank = 0;
+    home->is_asked = false;
+}
+
+/* The place of the node; a new one if it has none. */
+static struct wanted_home *home_of(struct node *node, uint32_t from)
+{
+    struct wanted_home *home = node->wanted.homes;
+
+    while (home->identity != 0 && home->node != from) {
+        home++;
+        assert(home < node->wanted.homes + WANTED_HOMES_MAX); /* those that are lost have none */
+    }
+    return home;
+}
+
+/* The used places come first. No wait may know its place. */
+static void remove_home(struct node *node, struct wanted_home *home)
+{
+    struct wanted_home *last = node->wanted.homes + WANTED_HOMES_MAX - 1;
+
+    forget_home(node, home);
+    while (last > home && last->identity == 0)
+        last--;
+    *home = *last;
+    for (uint32_t i = 0; i < home->capacity; i++)
+        if (home->waiters[i] != NULL)
+            home->waiters[i]->home = home;
+    *last = (struct wanted_home){ 0 };
+}
+
+void node_wanted_lost(struct node *node, uint32_t peer)
+{
+    struct wanted_home *home = home_of(node, peer);
+
+    if (home->identity != 0)
+        remove_home(node, home);
+}
+
+void node_forget_wanted(struct node *node)
+{
+    struct node_wanted *wanted = &node->wanted;
+
+    for (int i = 0; i < WANTED_HOMES_MAX; i++)
+        forget_home(node, &wanted->homes[i]);
+    *wanted = (struct node_wanted){ 0 };
+    node_wanted_init(wanted);
+}
+
+/* The bytes come from another node, so they may be anything. */
+static void take_call(struct node *node, struct wanted_home *home, const struct peer_wait *message)
+{
+    struct buffer *parts = &home->call;
+    const uint8_t *bytes = message->bytes;
+    size_t size = message->size;
+    struct kv_call call;
+
+    if (home->call_of != message->number) /* that client has left before all was told */
+        buffer_take(parts, parts->size);
+    home->call_of = message->number;
+    if (parts->size > 0 || message->kind == PEER_WAIT_PART) {
+        if (parts->size > KV_VALUE_SIZE_MAX)
+            return;
+        if (!buffer_reserve(parts, size))
+            abort();
+        buffer_add(parts, bytes, size);
+        bytes = buffer_front(parts);
+        size = parts->size;
+    }
+    if (message->kind == PEER_WAIT_PART)
+        return;
+    if (find(home, message->number) == NULL && kv_call_decode(bytes, size, &call) &&
+        kv_command_type_of(&call) == KV_CALL)
+        add(node, home, message, &call);
+    buffer_take(parts, parts->size);
+    buffer_let_go(parts);
+}
+
+void node_wanted_take(struct node *node, uint32_t from, const struct peer_wait *message)
+{
+    if (node->raft.role != RAFT_LEADER || message->term != node->raft.term || message->home == 0)
+        return;
+    struct wanted_home *home = home_of(node, from);
+    if (message->kind == PEER_WAITS_BEGIN) {
+        forget_home(node, home);
+        home->node = from;
+        home->identity = message->home;
+        home->is_asked = true;
+        home->batch = node->waiting.batch_last;
+        return;
+    }
+    if (home->identity != message->home)
+        return;
+    if (message->kind != PEER_WAIT_END) {
+        take_call(node, home, message);
+        return;
+    }
+    struct waiter *waiter = find(home, message->number);
+    if (waiter == NULL)
+        return; /* it has been served: the log tells its node */
+    waiter->is_over = true;
+    waiter->has_left = message->has_left != 0;
+    waiter->ticket = node_confirm_leader(node);
+    if (!waiter->is_free)
+        return;
+    waiter->goes_back = home->state != WANTED_ABLE && finds_something(node, waiter);
+    finish(node, waiter);
+}
+
+/* The last entry must cover all that was logged for the node's former waits, which may still be in the
+ * turn's batch. */
+static void tell_last_entries(struct node *node)
+{
+    const struct node_waiting *waiting = &node->waiting;
+
+    for (int i = 0; i < WANTED_HOMES_MAX && node->wanted.homes[i].identity != 0; i++) {
+        struct wanted_home *home = &node->wanted.homes[i];
+        if (!home->is_asked || (waiting->commands > 0 && waiting->batch_last == home->batch))
+            continue;
+        home->is_asked = false;
+        node_send_wait(node, home->node,
+                       &(struct peer_wait){ .term = node->raft.term,
+                                            .home = home->identity,
+                                            .number = node->raft.last_index,
+                                            .kind = PEER_WAITS_BEGUN });
+    }
+}
+
+static void tell_ended(struct node *node)
+{
+    struct list_link *ended = &node->wanted.ended, *next;
+
+    node->wanted.ticket_seen = node->waiting.ticket_confirmed;
+    for (struct list_link *at = ended->next; at != ended; at = next) {
+        struct waiter *waiter = WITHIN(at, struct waiter, in_list);
+        const char *why = waiter->goes_back ? node_cannot_deliver : waiter->no_space;
+        const uint32_t to = waiter->home->node;
+        const struct peer_wait message = { .term = node->raft.term,
+                                           .home = waiter->home->identity,
+                                           .number = waiter->number,
+                                           .needed =
+                                               waiter->goes_back ? node->raft.commit_index : 0,
+                                           .kind =
+                                               why == NULL ? PEER_WAIT_ENDED : PEER_WAIT_REFUSED,
+                                           .size = why == NULL ? 0 : (uint32_t)strlen(why),
+                                           .bytes = (const uint8_t *)why };
+        next = at->next;
+        if ((why == NULL && waiter->ticket > node->waiting.ticket_confirmed) ||
+            node_stream_room(node, to) <= message.size)
+            continue;
+        free_waiter(node, waiter);
+        node_send_wait(node, to, &message);
+    }
+}
+
+/* -- Serving ----------------------------------------------------------------------------------- */
+
+/* Leaves the call nothing but the arguments for this key. */
+static void cut(struct kv_call *call, const struct waiter *waiter, const struct awaited_key *key)
+{
+    struct kv_argument argument;
+    size_t begin = 0, end = 0;
+    uint32_t i = 0;
+
+    while (waiter->wants[i].key != key)
+        i++;
+    for (uint32_t n = 0; n < (i + 1) * GROUP_ARGUMENTS; n++) {
+        begin = n == i * GROUP_ARGUMENTS ? end : begin;
+        (void)kv_call_next(call, &end, &argument);
+    }
+    call->count = GROUP_ARGUMENTS;
+    call->arguments += begin;
+    call->arguments_size = end - begin;
+}
+
+/* The call that takes elements from this key alone: others may have values of another type. NULL: from
+ * any. */
+static struct kv_call call_for(const struct waiter *waiter, const struct awaited_key *key)
+{
+    struct kv_call call;
+
+    kv_call_read(waiter->call, waiter->size, &call);
+    if (key == NULL || call.opcode == KV_CALL_LMOVE)
+        return call;
+    if (key->kind == AWAITED_GROUP) {
+        cut(&call, waiter, key);
+        return call;
+    }
+    call.count = 0;
+    call.arguments = NULL;
+    call.arguments_size = 0;
+    kv_call_add(&call, key->bytes, key->size);
+    return call;
+}
+
+/* Logs a call for the wait, or refuses the wait. `minds_type`: a value of another type is an answer.
+ * Returns false if it must be tried again. What is put back is never refused. */
+static bool serve(struct node *node, struct waiter *waiter, const struct awaited_key *key,
+                  bool minds_type)
+{
+    struct kv_call call = call_for(waiter, key);
+    const char *no_space;
+
+    node_ask_for_less(node, &call);
+    struct kv_command command = kv_command_of(&call);
+    command.has_identity = true;
+    command.client = waiter->home->identity;
+    command.sequence = waiter->number | (minds_type ? WAIT_MINDS_TYPE : 0);
+    const bool is_logged = node_log_own(node, &command, &no_space);
+    if (!is_logged && (no_space == NULL || waiter->want_count == 0))
+        return false;
+    waiter->is_taken = is_logged;
+    waiter->batch = node->waiting.batch_last;
+    waiter->no_space = no_space;
+    list_remove(&waiter->in_list);
+    if (!is_logged)
+        list_append(&node->wanted.ended, &waiter->in_list);
+    waiter->is_free = false;
+    line_up(waiter);
+    return true;
+}
+
+static bool may_serve_behind(const struct node *node, const struct awaited_key *key)
+{
+    return key->free.count > 0 && key->doubted < node->waiting.batch_first;
+}
+
+/* How many elements the wait takes at most. */
+static int64_t most_of(const struct waiter *waiter)
+{
+    struct kv_call call;
+
+    kv_call_read(waiter->call, waiter->size, &call);
+    if (call.opcode == KV_CALL_XREADGROUP)
+        return call.numbers[0] > 0 ? call.numbers[0] : INT64_MAX;
+    return (call.options & KV_TO_GIVEN) != 0 ? call.numbers[1] : 1;
+}
+
+static struct waiter *oldest_at(const struct awaited_key *key)
+{
+    return WITHIN(heap_first(&key->free), struct want, in_key)->waiter;
+}
+
+/* The list to which the wait moves its element, if another one is to be served there; or NULL. */
+static struct awaited_key *fed_by(const struct node *node, const struct waiter *waiter)
+{
+    struct kv_argument from, to;
+    struct kv_call call;
+    size_t offset = 0;
+
+    if (!waiter->is_taken || !waiter->moves)
+        return NULL;
+    kv_call_read(waiter->call, waiter->size, &call);
+    (void)(kv_call_next(&call, &offset, &from) && kv_call_next(&call, &offset, &to));
+    struct awaited_key *key = awaited_find(node, AWAITED_LIST, call.database, &to);
+    return key != NULL && may_serve_behind(node, key) ? key : NULL;
+}
+
+/* Serves those who have waited longest, until `count` elements are taken. A client that reads for a
+ * group does mind if the key has got a value of another type. Returns false if the batch has no room
+ * now. */
+static bool serve_oldest(struct node *node, struct awaited_key *key, int64_t count)
+{
+    while (count > 0 && key->free.count > 0) {
+        struct waiter *waiter = oldest_at(key);
+        if (!serve(node, waiter, key, key->kind == AWAITED_GROUP))
+            return false;
+        count -= waiter->is_taken ? most_of(waiter) : 0;
+        for (struct awaited_key *fed; (fed = fed_by(node, waiter)) != NULL;) {
+            waiter = oldest_at(fed);
+            if (!serve(node, waiter, fed, false))
+                return false;
+        }
+    }
+    return true;
+}
+
+/* What a call gives to a key, if it is one of the plain ones. Clients wait for lists and sorted sets
+ * that do not exist. */
+static uint32_t count_given(const struct kv_call *call, uint32_t *key_place)
+{
+    *key_place = call->opcode == KV_CALL_LMOVE;
+    switch (call->opcode) {
+    case KV_CALL_LPUSH:
+        return (call->options & KV_IF_PRESENT) != 0 ? 0 : call->count - 1;
+    case KV_CALL_ZADD:
+        return (call->options & KV_IF_PRESENT) != 0 ? 0 : (call->count - 1) / 2;
+    case KV_CALL_LMOVE:
+    case KV_CALL_XADD:
+        return 1;
+    default:
+        return 0;
+    }
+}
+
+/* If the write may bring nothing, the calls behind it may find nothing. Until that is known, other
+ * writes serve nobody: they would pass over those who have waited longest. */
+static bool serve_given(struct node *node, struct awaited_key *key, uint32_t count, bool is_sure)
+{
+    if (!may_serve_behind(node, key))
+        return true;
+    if (!is_sure)
+        key->doubted = node->waiting.batch_last;
+    return serve_oldest(node, key, count);
+}
+
+/* If the batch has no room, the key is looked at when the write is applied. */
+static void serve_behind(struct node *node, const struct kv_call *call, bool is_sure)
+{
+    struct kv_argument name;
+    uint32_t place;
+    size_t offset = 0;
+
+    const uint32_t count = count_given(call, &place);
+    if (count == 0)
+        return;
+    for (uint32_t i = 0; i <= place; i++)
+        (void)kv_call_next(call, &offset, &name);
+    struct awaited_key *key = awaited_find(node, kind_of(call->opcode), call->database, &name);
+    if (key == NULL)
+        return;
+    if (key->kind != AWAITED_GROUPS) {
+        (void)serve_given(node, key, count, is_sure);
+        return;
+    }
+    for (struct list_link *at = key->groups.next; at != &key->groups; at = at->next)
+        if (!serve_given(node, WITHIN(at, struct awaited_key, in_groups), count, is_sure))
+            return;
+}
+
+/* A transaction or script may have many calls, behind its watched keys. */
+void node_serve_behind(struct node *node, const struct kv_call *call)
+{
+    struct kv_argument item;
+    struct kv_call one;
+    size_t offset = 0;
+
+    if (!node_awaits_keys(node))
+        return;
+    if (call->opcode != KV_CALL_TOGETHER) {
+        serve_behind(node, call, call->opcode != KV_CALL_LMOVE);
+        return;
+    }
+    const uint64_t watched = (uint64_t)call->numbers[0];
+    for (uint32_t i = 0; kv_call_next(call, &offset, &item); i++) {
+        steps_add_bytes(&node->steps, item.size);
+        if (i >= 2 * watched && kv_call_decode(item.bytes, item.size, &one))
+            serve_behind(node, &one, watched == 0 && one.opcode != KV_CALL_LMOVE);
+    }
+}
+
+/* Returns false if the batch has no room now. A key whose calls are under way is marked again when they
+ * are applied. */
+static bool look_at_key(struct node *node, struct awaited_key *key)
+{
+    struct node_waiting *waiting = &node->waiting;
+
+    if (key->kind == AWAITED_GROUPS)
+        for (struct list_link *at = key->groups.next; at != &key->groups; at = at->next)
+            node_wanted_changed(node, WITHIN(at, struct awaited_key, in_groups));
+    if (key->free.count > 0 && key->batch < waiting->batch_first) {
+        const int64_t count = count_there(node, key);
+        const uint32_t before = key->free.count;
+        const bool is_lost = count < 0 && key->kind == AWAITED_GROUP;
+        bool has_room = serve_oldest(node, key, count);
+        while (is_lost && has_room && key->free.count > 0) /* all are to hear of it */
+            has_room = serve_oldest(node, key, 1);
+        if (key->free.count < before)
+            key->batch = waiting->batch_last;
+        if (!has_room)
+            return false;
+    }
+    list_remove(&key->in_changed);
+    return true;
+}
+
+/* The first look: takes what is there, or lets the wait begin. The call has all keys, since writes
+ * under way may empty some. */
+static bool look_for(struct node *node, struct waiter *waiter)
+{
+    if (waiter->has_left || !finds_something(node, waiter))
+        let_wait(node, waiter);
+    else if (waiter->home->state != WANTED_ABLE)
+        give_back(node, waiter);
+    else
+        return serve(node, waiter, NULL, true);
+    return true;
+}
+
+/* The oldest wait that can be looked for now; NULL: there is none. */
+static struct waiter *next_fresh(const struct node *node)
+{
+    const struct list_link *fresh = &node->wanted.fresh;
+    struct waiter *next = list_is_empty(fresh) ? NULL : WITHIN(fresh->next, struct waiter, in_list);
+
+    return next != NULL && next->after <= node->applied_index ? next : NULL;
+}
+
+/* -- Nodes that cannot deliver ----------------------------------------------------------------- */
+
+/* A follower that is far behind reaches the watched entry at some time too. It stays late until it has
+ * reached one in time. */
+static void watch_pace(const struct node *node, const struct raft_peer *peer,
+                       struct wanted_pace *pace)
+{
+    const struct raft *raft = &node->raft;
+    const uint64_t limit_ms = raft->election_ms_min + raft_patience_ms(peer->disk_ms);
+    const bool is_new = pace->node != peer->id || pace->committed_ns == 0;
+    const bool is_overdue = !is_new && peer->match < raft->commit_index &&
+                            node->now_ns - pace->committed_ns > limit_ms * NODE_NS_PER_MS;
+
+    if (is_new || peer->match >= pace->index)
+        *pace = (struct wanted_pace){ peer->id, raft->commit_index, node->now_ns, is_overdue };
+    else
+        pace->is_late |= is_overdue;
+}
+
+/* The shortest election timeout is a few heartbeats. */
+static enum wanted_state state_of(const struct node *node, uint32_t id)
+{
+    const struct raft *raft = &node->raft;
+    const struct raft_peer *peer = raft_find_peer(raft, id);
+
+    if (peer == NULL)
+        return id == node->self->id ? WANTED_ABLE : WANTED_SILENT;
+    if (peer->needs_snapshot)
+        return WANTED_NEEDS_SNAPSHOT;
+    if (node->now_ns / NODE_NS_PER_MS > raft_silent_since_ms(peer) + raft->election_ms_min)
+        return WANTED_SILENT;
+    if (peer->full)
+        return WANTED_FULL;
+    return node->wanted.paces[peer - raft->peers].is_late ? WANTED_LATE : WANTED_ABLE;
+}
+
+static void watch_home(struct node *node, struct wanted_home *home)
+{
+    static const char *const reasons[] = {
+        [WANTED_SILENT] = "it does not reply",
+        [WANTED_FULL] = "its disk is full",
+        [WANTED_LATE] = "it lacks committed entries",
+        [WANTED_NEEDS_SNAPSHOT] = "it needs a snapshot",
+    };
+    const enum wanted_state state = state_of(node, home->node);
+    uint32_t count = 0;
+
+    if (home->state == state)
+        return;
+    home->state = state;
+    for (uint32_t i = 0; i < home->capacity; i++) {
+        if (home->waiters[i] == NULL || !home->waiters[i]->is_free)
+            continue;
+        let_wait(node, home->waiters[i]);
+        look_again(node, home->waiters[i]);
+        count++;
+    }
+    if (state != WANTED_ABLE && count > 0)
+        logger_write(&node->logger, LOGGER_WARN, "waiting clients are passed over",
+                     "peer=%" PRIu32 " clients=%" PRIu32 " why=\"%s\"", home->node, count,
+                     reasons[state]);
+}
+
+/* -- The turn, and the log --------------------------------------------------------------------- */
+
+static void put_back(struct node *node)
+{
+    const struct list_link *returning = &node->wanted.returning;
+    bool has_room = true;
+
+    while (has_room && !list_is_empty(returning))
+        has_room = serve(node, WITHIN(returning->next, struct waiter, in_list), NULL, true);
+}
+
+/* Before the first entry of its term is applied, a leader may lack acknowledged writes. */
+void node_wanted_turn(struct node *node)
+{
+    struct node_wanted *wanted = &node->wanted;
+    bool has_room = node->applied_index >= node->raft.term_start_index;
+    struct waiter *next;
+
+    for (int i = 0; i < node->raft.peer_count && node->raft.role == RAFT_LEADER; i++)
+        watch_pace(node, &node->raft.peers[i], &wanted->paces[i]);
+    for (int i = 0; i < WANTED_HOMES_MAX && wanted->homes[i].identity != 0; i++)
+        watch_home(node, &wanted->homes[i]);
+    if (has_room)
+        put_back(node);
+    while (has_room && !list_is_empty(&wanted->changed))
+        has_room = look_at_key(node, WITHIN(wanted->changed.next, struct awaited_key, in_changed));
+    while (has_room && (next = next_fresh(node)) != NULL)
+        has_room = look_for(node, next);
+    tell_ended(node);
+    tell_last_entries(node);
+}
+
+/* With a lease, or without other voters, a round is confirmed as it is opened: after the waits' turn. */
+uint64_t node_wanted_deadline_ns(const struct node *node)
+{
+    const struct node_wanted *wanted = &node->wanted;
+
+    return !list_is_empty(&wanted->ended) && wanted->ticket_seen != node->waiting.ticket_confirmed
+               ? NODE_AT_ONCE
+               : 0;
+}
+
+void node_wanted_dropped(struct node *node)
+{
+    struct node_wanted *wanted = &node->wanted;
+
+    for (int i = 0; i < WANTED_HOMES_MAX; i++) {
+        for (uint32_t place = 0; place < wanted->homes[i].capacity; place++) {
+            struct waiter *waiter = wanted->homes[i].waiters[place];
+            if (waiter == NULL || !waiter->is_taken || waiter->batch != node->waiting.batch_last)
+                continue;
+            waiter->is_taken = false;
+            list_append(waiter->want_count > 0 ? &wanted->fresh : &wanted->returning,
+                        &waiter->in_list);
+        }
+    }
+    node_all_keys_changed(node); /* those that were to be looked at after these calls */
+}
+
+void node_wanted_applied(struct node *node, struct waiter *waiter, bool has_taken)
+{
+    struct node_wanted *wanted = &node->wanted;
+
+    if (has_taken) {
+        wanted->has_served |= waiter->home->node != node->self->id;
+        /* The store tells of no change if the call has failed, or has read for a group. */
+        look_again(node, waiter);
+        free_waiter(node, waiter);
+        return;
+    }
+    if (!waiter->is_taken)
+        return; /* an earlier leader has logged it, and the wait's node was faster to apply it */
+    waiter->is_taken = false;
+    let_wait(node, waiter);
+    look_again(node, waiter);
+}
+
+void node_wanted_forgotten(struct node *node, const struct kv_command *command)
+{
+    struct kv_argument name;
+    size_t offset = 0;
+
+    if (command->type != KV_CALL || node->raft.role != RAFT_LEADER || !node_awaits_keys(node))
+        return;
+    const struct kv_call call = kv_command_call(command);
+    const uint32_t step = call.opcode == KV_CALL_XREADGROUP ? GROUP_ARGUMENTS : 1;
+    for (uint32_t i = 0; i < step * wants_of(&call) && kv_call_next(&call, &offset, &name); i++)
+        if (i % step == 0)
+            node_key_changed(node, call.database, &name);
+}

@@ -1,0 +1,166 @@
+#include "server/node/requests/blocking/xread.h"
+
+#include <stdlib.h>
+#include <string.h>
+
+#include "server/node/state.h"
+
+#define ID_SIZE 16
+
+/* One of the keys that a client waits for. */
+struct reader {
+    struct list_link in_list; /* `readers` of its key, or `woken` */
+    struct awaited_key *key;
+    struct wait *wait;
+    uint8_t after[ID_SIZE];
+};
+
+#define READER_OF(at) ((struct reader *)(void *)((char *)(at)-offsetof(struct reader, in_list)))
+
+/* -- Reading ----------------------------------------------------------------------------------- */
+
+/* Passes an answer on, unless it says that there is nothing. */
+struct hearing {
+    struct kv_listener to; /* none: the client wants no answer */
+    struct buffer ids;     /* those after which the client wants to read on */
+    uint64_t told;         /* bytes */
+    bool is_again, has_begun, is_nothing;
+};
+
+/* A client that waits does not mind if a key has got a value of another type. */
+static void hear(void *context, const struct kv_answer *answer)
+{
+    struct hearing *hearing = context;
+
+    if (!hearing->has_begun)
+        hearing->is_nothing = answer->type == KV_ANSWER_ARRAY ||
+                              (hearing->is_again && answer->type == KV_ANSWER_ERROR);
+    hearing->has_begun = true;
+    hearing->told += answer->size;
+    if (!hearing->is_nothing && hearing->to.tell != NULL)
+        hearing->to.tell(hearing->to.context, answer);
+    if (hearing->is_nothing && answer->type == KV_ANSWER_BYTES) {
+        if (!buffer_reserve(&hearing->ids, answer->size))
+            abort();
+        buffer_add(&hearing->ids, answer->bytes, answer->size);
+    }
+}
+
+void node_ask(struct node *node, const struct kv_call *call, uint64_t clock_ms,
+              const struct kv_listener *listener)
+{
+    kv_ask(node->kv, call, clock_ms, listener);
+}
+
+/* -- Waiting ----------------------------------------------------------------------------------- */
+
+/* The second number of the call is when its client stops to wait, since the read may take long. */
+enum client_verdict node_take_reader(struct node *node, struct client *client,
+                                     const struct request *request)
+{
+    struct request read = *request;
+
+    read.type = REQUEST_CALL;
+    read.is_for_this_node = true;
+    read.call.options |= KV_OR_IDS;
+    read.call.numbers[1] = (int64_t)node_wait_due_ns(node, request);
+    const enum client_verdict verdict = node_on_request(node, client, &read);
+    return verdict == CLIENT_PENDING ? CLIENT_ALONE : verdict;
+}
+
+static void begin(struct node *node, const struct op *op, const struct kv_call *call,
+                  const uint8_t *ids)
+{
+    struct wait *wait =
+        node_begin_wait(node, op->client, call, op->noreply, (uint64_t)call->numbers[1]);
+    const struct kv_argument no_group = { (const uint8_t *)"", 0 };
+    struct kv_argument name, id;
+    size_t offset = 0;
+
+    list_remove(&wait->in_list);
+    wait->readers = calloc(wait->keys, sizeof *wait->readers);
+    if (wait->readers == NULL)
+        abort();
+    for (uint32_t i = 0; i < wait->keys; i++) {
+        struct reader *reader = &wait->readers[i];
+        (void)(kv_call_next(call, &offset, &name) && kv_call_next(call, &offset, &id));
+        reader->wait = wait;
+        const uint32_t database = kv_is_changes(&name) ? 0 : call->database;
+        reader->key = awaited_hold(node, AWAITED_STREAM, database, &name, &no_group);
+        memcpy(reader->after, ids + (size_t)i * ID_SIZE, ID_SIZE);
+        list_append(&reader->key->readers, &reader->in_list);
+    }
+    if (node->phase != NODE_RUNNING)
+        node_end_waits(node);
+}
+
+bool node_ask_or_wait(struct node *node, const struct op *op, const struct kv_call *call,
+                      uint64_t clock_ms)
+{
+    struct hearing hearing = { .is_again = false };
+    const struct kv_listener listener = { .tell = hear, .context = &hearing };
+
+    if (!op->noreply)
+        hearing.to = client_listener(op->client);
+    node_ask(node, call, clock_ms, &listener);
+    const bool waits = hearing.is_nothing && !client_is_gone(op->client);
+    if (waits)
+        begin(node, op, call, buffer_front(&hearing.ids));
+    buffer_release(&hearing.ids);
+    return !waits;
+}
+
+void node_drop_readers(struct node *node, struct wait *wait)
+{
+    for (uint32_t i = 0; wait->readers != NULL && i < wait->keys; i++) {
+        list_remove(&wait->readers[i].in_list);
+        awaited_let_go(node, wait->readers[i].key);
+    }
+    free(wait->readers);
+}
+
+/* -- Waking ------------------------------------------------------------------------------------ */
+
+void node_wake_readers(struct node *node, struct awaited_key *key)
+{
+    list_move(&key->readers, &node->waits.woken);
+}
+
+/* Reads this key alone: others may have values of another type. Returns how much was told. */
+static uint64_t read_again(struct node *node, const struct reader *reader)
+{
+    struct wait *wait = reader->wait;
+    struct hearing hearing = { .is_again = true };
+    const struct kv_listener listener = { .tell = hear, .context = &hearing };
+    struct kv_call call;
+
+    if (!wait->noreply)
+        hearing.to = client_listener(wait->client);
+    kv_call_read(wait->call, wait->size, &call);
+    call.count = 0;
+    call.arguments = NULL;
+    call.arguments_size = 0;
+    kv_call_add(&call, reader->key->bytes, reader->key->size);
+    kv_call_add(&call, reader->after, ID_SIZE);
+    node_ask_for_less(node, &call);
+    node_ask(node, &call, log_clock_ms(&node->clock, node->now_ns), &listener);
+    buffer_release(&hearing.ids);
+    if (!hearing.is_nothing)
+        node_complete_wait(node, wait);
+    return hearing.told;
+}
+
+void node_readers_turn(struct node *node)
+{
+    struct list_link *woken = &node->waits.woken;
+    uint64_t told = 0;
+
+    for (uint32_t i = 0; i < READERS_WOKEN_MAX && told < READERS_BYTES_MAX; i++) {
+        if (list_is_empty(woken))
+            return;
+        struct reader *reader = READER_OF(woken->next);
+        list_remove(&reader->in_list);
+        list_append(&reader->key->readers, &reader->in_list);
+        told += read_again(node, reader);
+    }
+}

@@ -1,0 +1,49 @@
+#include "server/node/requests/freeze.h"
+
+#include "server/client/frozen.h"
+#include "server/node/state.h"
+
+static enum client_verdict take_freeze(struct node *node, struct client *client,
+                                       const struct request *request)
+{
+    struct request read = *request;
+
+    client_thaw(client);
+    read.freezes = false;
+    read.is_for_this_node = true;
+    const enum client_verdict verdict = node_on_request(node, client, &read);
+    return verdict == CLIENT_PENDING ? CLIENT_ALONE : verdict;
+}
+
+enum client_verdict node_take_frozen(struct node *node, struct client *client,
+                                     const struct request *request)
+{
+    if (client_outstanding(client) != 0)
+        return CLIENT_LATER;
+    if (request->freezes)
+        return take_freeze(node, client, request);
+    const struct kv_listener listener = client_listener(client);
+    node->counters.reads++;
+    kv_ask(kv_frozen_store(client_frozen(client)), &request->call, 0,
+           request->noreply ? NULL : &listener);
+    client_answer(client, request, NULL);
+    return CLIENT_ANSWERED;
+}
+
+/* No other TYPE is for this node alone. */
+bool node_freeze_if_asked(struct node *node, struct client *client, const struct kv_call *call,
+                          uint64_t clock_ms, const struct kv_listener *listener)
+{
+    static const char text[] = "ERR 8 connections of this node have frozen a key: that is the most";
+    static const struct kv_answer refusal = { .type = KV_ANSWER_REFUSAL,
+                                              .bytes = (const uint8_t *)text,
+                                              .size = sizeof text - 1 };
+    _Static_assert(CLIENTS_FROZEN_MAX == 8, "as the text says");
+
+    if (call->opcode != KV_CALL_TYPE || client_is_gone(client) ||
+        client_freeze(client, node->kv, call, clock_ms))
+        return true;
+    if (listener != NULL)
+        listener->tell(listener->context, &refusal);
+    return false;
+}

@@ -1,0 +1,496 @@
+#include "server/node/requests/scripts/eval.h"
+
+#include <assert.h>
+#include <inttypes.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "server/base/endian.h"
+#include "server/client/encode.h"
+#include "server/client/redis/command_arguments.h"
+#include "server/client/redis/session.h"
+#include "server/client/relay.h"
+#include "server/client/script_call.h"
+#include "server/node/state.h"
+#include "server/script/answer.h"
+
+/* No further script begins in a turn after this much time, or this many bytes of answers. */
+#define TURN_NS 5000000u
+#define TURN_ANSWER_BYTES (1u << 20)
+/* A program that takes longer is a long script. */
+#define FIRST_TRY_NS 10000000u
+
+/* -- Programs ---------------------------------------------------------------------------------- */
+
+/* Runs the script in a call, with the call's keys and arguments. */
+static void run_script(struct node *node, const struct kv_call *call, struct buffer *answer)
+{
+    struct script_budget *budget = &node->scripts.program.budget;
+    size_t offset = 0;
+
+    budget->answer_bytes = (uint32_t)node_answer_room(node, answer);
+    struct kv_argument *arguments = calloc(call->count, sizeof *arguments);
+    if (arguments == NULL)
+        abort();
+    for (uint32_t i = 0; i < call->count; i++) {
+        steps_add(&node->steps);
+        (void)kv_call_next(call, &offset, &arguments[i]);
+    }
+    const struct script script = {
+        .source = arguments[0].bytes,
+        .source_size = arguments[0].size,
+        .arguments = arguments + 1,
+        .key_count = (uint32_t)call->numbers[0],
+        .argument_count = call->count - 1,
+        .reads_only = (call->options & SCRIPT_READS_ONLY) != 0,
+        .budget = budget,
+    };
+
+    scripts_run(node->scripts.program.interpreter, &script, answer);
+    free(arguments);
+}
+
+static bool is_script(const struct kv_call *call)
+{
+    return (int)call->opcode == SCRIPT_RUN && call->count > 0 && call->numbers[0] >= 0 &&
+           call->numbers[0] < call->count;
+}
+
+/* Runs one script or call of a program. An unknown one comes from a newer node. */
+static void run_one(struct node *node, const struct kv_call *call, struct buffer *answer)
+{
+    node->scripts.program.database = call->database;
+    node->scripts.program.runs_script = is_script(call);
+    if (is_script(call))
+        run_script(node, call, answer);
+    else if (kv_call_is_proper(call) && call->opcode != KV_CALL_TOGETHER &&
+             call->opcode != KV_CALL_SET_UNIX_TIME)
+        node_carry_out(node, call, answer);
+    else
+        answer_put_error(answer, "ERR the leader does not know what it is asked: upgrade it");
+}
+
+/* Whether the version of a watched key has changed. */
+static bool has_changed(struct node *node, const struct kv_argument *key,
+                        const struct kv_argument *version)
+{
+    uint32_t database = version->size == KV_WATCHED_SIZE_MAX ? version->bytes[sizeof(uint64_t)] : 0;
+
+    return version->size < sizeof(uint64_t) || version->size > KV_WATCHED_SIZE_MAX ||
+           database >= KV_DATABASES || key->size > KV_KEY_SIZE_MAX ||
+           load_u64(version->bytes) != kv_draft_version(node->scripts.draft, database, key);
+}
+
+/* EXEC. The arguments are keys with their versions, then scripts and calls. */
+static void run_together(struct node *node, const struct kv_call *call, struct buffer *answer)
+{
+    struct script_budget *budget = &node->scripts.program.budget;
+    struct kv_argument key, version = { 0 }, item;
+    struct kv_call one;
+    size_t offset = 0;
+
+    for (int64_t i = 0; i < call->numbers[0]; i++) {
+        (void)kv_call_next(call, &offset, &key);
+        (void)kv_call_next(call, &offset, &version);
+        steps_add(&node->steps);
+        if (has_changed(node, &key, &version)) {
+            answer_put(answer, &(struct kv_answer){ .type = KV_ANSWER_NULL_ARRAY });
+            return;
+        }
+    }
+    answer_put(answer, &(struct kv_answer){ .type = KV_ANSWER_ARRAY,
+                                            .number = call->count - 2 * call->numbers[0] });
+    while (kv_call_next(call, &offset, &item)) {
+        if (!kv_call_parse(item.bytes, item.size, &one))
+            one = (struct kv_call){ 0 };
+        run_one(node, &one, answer);
+        if (!script_spend_or_pause(budget, 1)) {
+            buffer_take(answer, answer->size);
+            answer_put_error(answer, budget->reached);
+            return;
+        }
+    }
+}
+
+void node_run_program(struct node *node, const struct kv_call *call, struct buffer *answer)
+{
+    if (call->opcode == KV_CALL_TOGETHER && call->numbers[0] >= 0 &&
+        call->numbers[0] <= call->count / 2)
+        run_together(node, call, answer);
+    else
+        run_one(node, call, answer);
+}
+
+/* -- The turn ---------------------------------------------------------------------------------- */
+
+static bool is_applied(const struct node *node)
+{
+    return node->kv != NULL && node->applied_index == node->raft.last_index;
+}
+
+void node_scripts_turn(struct node *node)
+{
+    struct node_scripts *scripts = &node->scripts;
+
+    node_long_script_turn(node);
+    scripts->turn = is_applied(node) ? SCRIPTS_MAY_RUN : SCRIPTS_WAIT;
+    scripts->some_wait_again = false;
+    scripts->answer_bytes = 0;
+    scripts->notes = 0;
+    if (scripts->interpreter != NULL)
+        scripts_clean(scripts->interpreter);
+    if (scripts->some_wait && scripts->turn != SCRIPTS_WAIT)
+        clients_offer_held(node->clients);
+}
+
+bool node_scripts_are_busy(const struct node *node)
+{
+    return node->scripts.interpreter != NULL && !scripts_are_clean(node->scripts.interpreter);
+}
+
+bool node_scripts_hold_batch(const struct node *node)
+{
+    return node->scripts.some_wait && node->scripts.turn == SCRIPTS_WAIT;
+}
+
+struct scripts *node_new_interpreter(struct node *node)
+{
+    struct script_host host = node_script_host;
+
+    host.context = node;
+    os_random(node->os, &host.seed, sizeof host.seed);
+    struct scripts *interpreter = scripts_new(&host, SCRIPT_MEMORY_MAX);
+    if (interpreter == NULL)
+        abort();
+    return interpreter;
+}
+
+void node_make_interpreter(struct node *node)
+{
+    if (node->scripts.interpreter == NULL)
+        node->scripts.interpreter = node_new_interpreter(node);
+}
+
+static uint64_t now_ns(void *context)
+{
+    const struct node *node = context;
+
+    return os_now_ns(node->os);
+}
+
+void node_begin_draft(struct node *node, uint64_t clock_ms)
+{
+    struct node_scripts *scripts = &node->scripts;
+
+    if (scripts->draft == NULL) {
+        const struct kv_allocator allocator = node_draft_allocator(&node->store_source);
+        scripts->draft = kv_draft_new(&allocator, node->identity.hash_key);
+    }
+    kv_draft_begin(scripts->draft, node->kv, clock_ms);
+    scripts->clock_ms = clock_ms;
+}
+
+void node_begin_program(struct node *node, const struct client *client,
+                        const struct request *request)
+{
+    struct node_program *program = &node->scripts.program;
+
+    buffer_take(&program->calls, program->calls.size);
+    *program = (struct node_program){
+        .interpreter = node->scripts.interpreter,
+        .client = client,
+        .rights = node_rights(node, request->rights),
+        .calls = program->calls,
+        .budget = { .now_ns = now_ns, .context = node, .until_ns = now_ns(node) + FIRST_TRY_NS },
+    };
+}
+
+/* Prepares to run a script. Returns false if it must wait for a later turn. The turn in which a long
+ * script has ended is for what that has held up, or the next one could hold it up again. */
+static bool begin(struct node *node)
+{
+    struct node_scripts *scripts = &node->scripts;
+    uint64_t clock_ms = log_clock_ms(&node->clock, node->now_ns);
+
+    if (scripts->turn == SCRIPTS_WAIT || scripts->turn == SCRIPTS_DONE ||
+        node_scripts_are_busy(node) || node_has_long_script(node) ||
+        node->long_script.interpreter != NULL || !is_applied(node) || clock_ms == 0 ||
+        !node_round_can_open(node) || !node_has_batch_left(node) || node_large_is_next(node) ||
+        node_awaits_room(node) ||
+        node->waiting.size + scripts->commands.size > SCRIPT_SHARED_BYTES_MAX)
+        return false;
+    node_make_interpreter(node);
+    if (scripts->turn == SCRIPTS_MAY_RUN) {
+        node_begin_draft(node, clock_ms);
+        scripts->turn = SCRIPTS_RUN;
+        scripts->began_ns = os_now_ns(node->os);
+    }
+    return true;
+}
+
+bool node_read_by_script(struct node *node, const struct client *client,
+                         const struct request *request, uint64_t clock_ms, struct buffer *answer)
+{
+    struct node_scripts *scripts = &node->scripts;
+    struct buffer own = { 0 };
+
+    if (scripts->turn == SCRIPTS_RUN || scripts->turn == SCRIPTS_DONE ||
+        node_scripts_are_busy(node) || clock_ms == 0)
+        return false;
+    node_make_interpreter(node);
+    node_begin_draft(node, clock_ms);
+    node_begin_program(node, client, request);
+    scripts->program.reads_only = true;
+    node_run_program(node, &request->call, &own);
+    kv_draft_end(scripts->draft);
+    bool has_read = scripts->program.budget.reached == NULL;
+    if (has_read && !buffer_reserve(answer, own.size))
+        abort();
+    if (has_read)
+        buffer_add(answer, buffer_front(&own), own.size);
+    buffer_release(&own);
+    return has_read;
+}
+
+/* Whether the program may have treated keys as expired that are still alive by the store's clock.
+ * Then it needs an entry even if it writes nothing, to move the log clock. Otherwise other clients
+ * could still see keys after the program has answered that they have expired. */
+static bool has_seen_ahead(const struct node *node)
+{
+    struct kv_stats stats;
+
+    kv_stats(node->kv, &stats);
+    return stats.next_expiry_ms != 0 && stats.next_expiry_ms <= node->scripts.clock_ms;
+}
+
+/* Another node's client must get its answer even if this leader is lost, so the answer is logged with
+ * the writes (in_doubt.h). */
+static void log_answer(struct node *node, const struct client *client, const struct buffer *answer)
+{
+    if (client_is_stream(client) && answer->size <= SCRIPT_LOGGED_BYTES_MAX &&
+        node_may_log_saying(node, answer->size))
+        node_log_saying(node, buffer_front(answer), answer->size);
+}
+
+/* Makes one command of the program's writes, which it borrows. */
+static void make_command(struct node *node, struct kv_command *command)
+{
+    struct node_scripts *scripts = &node->scripts;
+    const struct node_program *program = &scripts->program;
+    const struct command_input input = { .value_max = node->config->limits.value_bytes };
+
+    call_begin(&input, &scripts->scratch, KV_CALL_TOGETHER);
+    scripts->scratch.call.arguments = buffer_front(&program->calls);
+    scripts->scratch.call.arguments_size = program->calls.size;
+    scripts->scratch.call.count = program->count;
+    *command = kv_command_of(&scripts->scratch.call);
+}
+
+/* Makes the command of a program that has written nothing and has seen ahead. It moves the log clock,
+ * and lacks the request's identity, which would say that it has written (in_doubt.h). Returns false
+ * if the disks have no room for it. */
+static bool make_clock_command(struct node *node, struct kv_command *command)
+{
+    node_log_saying(node, (const uint8_t *)"", 0);
+    make_command(node, command);
+    return node_why_no_room(node, kv_command_size(command)) == NULL;
+}
+
+const char node_script_cannot_expire[] =
+    "a key has expired, but the disks have no room to log that";
+
+bool node_make_script_command(struct node *node, const struct client *client,
+                              const struct buffer *answer, struct kv_command *command)
+{
+    const struct node_program *program = &node->scripts.program;
+
+    if (program->count == 0)
+        return !has_seen_ahead(node) || make_clock_command(node, command);
+    log_answer(node, client, answer);
+    make_command(node, command);
+    command->has_identity = program->identity.has_identity;
+    command->client = program->identity.client;
+    command->sequence = program->identity.sequence;
+    return true;
+}
+
+/* Adds the operation with the answer. In front of it is the request, with its size first
+ * (server/client/relay.h): if this leader is deposed, the next one gets it (step_down.h). The node that
+ * forwards a request has that itself. */
+static void push(struct node *node, struct op_list *list, struct op *op,
+                 const struct request *request, const struct buffer *answer)
+{
+    const struct relay_request kept = relay_make_request(request);
+    uint32_t front = client_is_stream(op->client) ? sizeof front : (uint32_t)kept.size;
+
+    op->asked_size = front + (uint32_t)answer->size;
+    uint8_t *bytes = op_list_add(list, op);
+    if (front == kept.size)
+        relay_encode_request(&kept, bytes, &node->steps);
+    else
+        store_u32(bytes, front);
+    steps_copy(&node->steps, bytes + front, buffer_front(answer), answer->size);
+}
+
+/* The calls may have hundreds of megabytes, so they are copied first, in pieces. */
+static void add_command(struct node *node, const struct kv_command *command)
+{
+    struct buffer *commands = &node->scripts.commands;
+    const size_t size = kv_command_size(command);
+    const struct kv_cost cost = node_program_cost(node);
+
+    node_count_command(&node->waiting, size, &cost);
+    if (!buffer_reserve(commands, size))
+        abort();
+    buffer_added(commands, encode_command(command, buffer_end(commands), &node->steps));
+}
+
+void node_keep_script_answer(struct node *node, const struct op *op, const struct request *request,
+                             const struct kv_command *command, const struct buffer *answer)
+{
+    struct node_scripts *scripts = &node->scripts;
+    struct op kept = *op;
+
+    kept.is_write = scripts->program.count > 0;
+    if (!kept.is_write && scripts->ops.count == 0) {
+        push(node, &node_collecting_round(&node->waiting)->ops, &kept, request, answer);
+        return;
+    }
+    push(node, &scripts->ops, &kept, request, answer);
+    client_set_mark(op->client, node->waiting.batch_last);
+    if (kept.is_write)
+        add_command(node, command);
+}
+
+/* Lets the script wait until it can run. It is refused if nothing commits, or if a full disk keeps
+ * the feature level down, since that may last for any time. */
+static enum client_verdict hold(struct node *node, struct client *client,
+                                const struct request *request)
+{
+    const struct kv_command nothing = { .type = KV_CALL };
+    const struct kv_cost no_cost = { 0 };
+    enum reply_error error;
+    const char *why = node->commits.are_stalled || !node_takes_calls(node)
+                          ? node_why_full(node, &nothing, &no_cost, &error)
+                          : NULL;
+
+    if (why != NULL && (node->commits.are_stalled || error == REPLY_NO_SPACE))
+        return node_refuse(client, request, error, why,
+                           error == REPLY_BUSY ? &node->counters.busy : &node->counters.no_space);
+    node->scripts.some_wait = node->scripts.some_wait_again = true;
+    return CLIENT_HELD;
+}
+
+enum client_verdict node_take_script(struct node *node, struct client *client,
+                                     const struct request *request)
+{
+    struct node_scripts *scripts = &node->scripts;
+    struct buffer answer = { 0 };
+    struct kv_command command;
+
+    if (script_is_kill(request))
+        return node_kill_script(node, client, request);
+    if (!node_takes_calls(node) || !begin(node))
+        return hold(node, client, request);
+    node_begin_program(node, client, request);
+    node_identify(client, &scripts->program.identity);
+    node_run_program(node, &request->call, &answer);
+    const char *limit = scripts->program.budget.reached;
+    if (limit == script_too_slow) {
+        scripts->turn = SCRIPTS_DONE;
+        buffer_release(&answer);
+        return node_take_long_script(node, client, request);
+    }
+    if (limit != NULL) {
+        scripts->program.count = 0;
+        client_note_limit(client, &request->call, limit);
+    }
+    const bool has_room =
+        limit != NULL || node_make_script_command(node, client, &answer, &command);
+    if (has_room) {
+        const struct op op = node_make_op(node, client, request);
+        node_keep_script_answer(node, &op, request, &command, &answer);
+        if (scripts->program.count > 0)
+            node_serve_behind(node, &scripts->scratch.call);
+    }
+    scripts->answer_bytes += answer.size;
+    if (limit != NULL || os_now_ns(node->os) - scripts->began_ns > TURN_NS ||
+        scripts->answer_bytes > TURN_ANSWER_BYTES ||
+        scripts->commands.size > node->config->limits.batch_bytes ||
+        node_bytes_ahead(node) > node->config->limits.uncommitted_bytes)
+        scripts->turn = SCRIPTS_DONE;
+    buffer_release(&answer);
+    if (!has_room)
+        return node_refuse(client, request, REPLY_UNAVAILABLE, node_script_cannot_expire,
+                           &node->counters.unavailable);
+    return CLIENT_PENDING;
+}
+
+uint64_t node_put_scripts_first(struct node *node)
+{
+    struct node_waiting *waiting = &node->waiting;
+    struct node_scripts *scripts = &node->scripts;
+    size_t size = scripts->commands.size;
+
+    if (size == 0)
+        return 0;
+    node_reserve_batch(waiting, size);
+    uint8_t *first = waiting->bytes + ENTRY_HEADER_SIZE;
+    memmove(first + size, first, waiting->size - ENTRY_HEADER_SIZE);
+    steps_copy(&node->steps, first, buffer_front(&scripts->commands), size);
+    waiting->size += size;
+    buffer_take(&scripts->commands, size);
+    buffer_let_go(&scripts->commands);
+    op_list_join(&scripts->ops, &waiting->ops);
+    return scripts->clock_ms;
+}
+
+void node_answer_script(struct node *node, const struct op_list *list, const struct op *op)
+{
+    struct kv_listener listener = client_listener(op->client);
+    const uint8_t *bytes = op_list_asked(list, op);
+    uint32_t front = load_u32(bytes);
+
+    if (!op->noreply)
+        answer_tell(bytes + front, op->asked_size - front, &listener);
+    node_complete_streamed(node, op);
+}
+
+static void give_back(struct command_scratch *scratch)
+{
+    if (scratch->capacity > BUFFER_BYTES_KEPT)
+        command_scratch_release(scratch);
+}
+
+void node_end_scripts(struct node *node)
+{
+    struct node_scripts *scripts = &node->scripts;
+
+    give_back(&scripts->scratch);
+    give_back(&scripts->whole);
+    if (!node_runs_long_script(node)) {
+        buffer_take(&scripts->program.calls, scripts->program.calls.size);
+        buffer_let_go(&scripts->program.calls);
+    }
+
+    if (scripts->turn == SCRIPTS_WAIT)
+        return;
+    if (scripts->turn != SCRIPTS_MAY_RUN)
+        kv_draft_end(scripts->draft);
+    scripts->turn = SCRIPTS_MAY_RUN;
+    scripts->some_wait = scripts->some_wait_again;
+}
+
+void node_scripts_release(struct node *node)
+{
+    struct node_scripts *scripts = &node->scripts;
+
+    kv_draft_free(scripts->draft);
+    scripts_free(scripts->interpreter);
+    command_scratch_release(&scripts->scratch);
+    command_scratch_release(&scripts->whole);
+    buffer_release(&scripts->program.calls);
+    buffer_release(&scripts->commands);
+    op_list_release(&scripts->ops);
+}

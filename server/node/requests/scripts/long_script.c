@@ -1,0 +1,316 @@
+#include "server/node/requests/scripts/long_script.h"
+
+#include <assert.h>
+#include <inttypes.h>
+#include <stdlib.h>
+
+#include "server/client/relay.h"
+#include "server/client/script_call.h"
+#include "server/node/state.h"
+#include "server/script/answer.h"
+
+#define SLICE_NS 5000000u
+
+static const char too_long[] = "ERR the script has taken too long: the limit is ScriptMs";
+static const char killed[] = "ERR Script killed by user with SCRIPT KILL: it has had no effect";
+static const char interrupted[] = "ERR the script was interrupted"; /* no client is told this */
+
+bool node_has_long_script(const struct node *node)
+{
+    return node->long_script.ops.count > 0;
+}
+
+bool node_runs_long_script(const struct node *node)
+{
+    return node->long_script.stack != NULL;
+}
+
+enum client_verdict node_take_long_script(struct node *node, struct client *client,
+                                          const struct request *request)
+{
+    struct node_long_script *script = &node->long_script;
+    const struct relay_request kept = relay_make_request(request);
+    struct op op = node_make_op(node, client, request);
+
+    assert(!node_has_long_script(node));
+    op.asked_size = (uint32_t)kept.size;
+    relay_encode_request(&kept, op_list_add(&script->ops, &op), &node->steps);
+    script->identity = node->scripts.program.identity;
+    script->began_ns = 0;
+    script->is_busy = false;
+    return CLIENT_PENDING;
+}
+
+/* -- On its own stack -------------------------------------------------------------------------- */
+
+static void run(void *context)
+{
+    struct node *node = context;
+
+    node_run_program(node, &node->long_script.request.call, &node->long_script.answer);
+}
+
+static void breathe(void *context)
+{
+    node_breathe(context);
+}
+
+static void pause_run(void *context)
+{
+    struct node *node = context;
+
+    os_stack_pause(node->os, node->long_script.stack);
+}
+
+/* -- Its beginning and its end ----------------------------------------------------------------- */
+
+static void free_interpreter(struct node_long_script *script)
+{
+    scripts_free(script->interpreter);
+    script->interpreter = NULL;
+}
+
+static void begin(struct node *node)
+{
+    struct node_long_script *script = &node->long_script;
+    struct node_program *program = &node->scripts.program;
+
+    script->interpreter = node_new_interpreter(node);
+    script->stack = os_stack_new(node->os, run, node);
+    if (script->stack == NULL)
+        abort();
+    if (script->began_ns == 0)
+        script->began_ns = node->now_ns;
+    node_begin_draft(node, log_clock_ms(&node->clock, node->now_ns));
+    node_begin_program(node, script->ops.ops[0].client, &script->request);
+    program->interpreter = script->interpreter;
+    program->identity = script->identity;
+    program->budget.on_late = breathe;
+    program->budget.pause = pause_run;
+}
+
+/* The draft is not kept for the next script, since its tables may have grown large. */
+static void end_run(struct node *node)
+{
+    struct node_long_script *script = &node->long_script;
+
+    os_stack_free(node->os, script->stack);
+    script->stack = NULL;
+    buffer_release(&script->answer);
+    buffer_release(&node->scripts.program.calls);
+    kv_draft_end(node->scripts.draft);
+    kv_draft_free(node->scripts.draft);
+    node->scripts.draft = NULL;
+}
+
+/* Lets the program see that it has reached a limit, and return. */
+static void unwind(struct node *node, const char *limit)
+{
+    node->scripts.program.budget.reached = limit;
+    const bool has_returned = os_stack_run(node->os, node->long_script.stack);
+    assert(has_returned);
+    (void)has_returned;
+}
+
+void node_interrupt_script(struct node *node)
+{
+    if (!node_runs_long_script(node))
+        return;
+    unwind(node, interrupted);
+    end_run(node);
+}
+
+/* The script has been answered, or waits for its answer elsewhere. */
+static void forget(struct node *node)
+{
+    op_list_clear(&node->long_script.ops);
+    clients_offer_held(node->clients);
+}
+
+static void answer_with_error(struct node *node, const char *text)
+{
+    const struct op *op = &node->long_script.ops.ops[0];
+    const struct kv_listener listener = client_listener(op->client);
+    struct buffer answer = { 0 };
+
+    answer_put_error(&answer, text);
+    if (!op->noreply)
+        answer_tell(buffer_front(&answer), answer.size, &listener);
+    buffer_release(&answer);
+    node_complete_streamed(node, op);
+    forget(node);
+}
+
+/* Ends a program that has returned. */
+static void finish(struct node *node)
+{
+    struct node_long_script *script = &node->long_script;
+    const struct node_program *program = &node->scripts.program;
+    const struct op *op = &script->ops.ops[0];
+    const char *limit = program->budget.reached;
+    struct kv_command command;
+
+    if (limit == NULL && program->count > 0 && !node_program_has_room(node))
+        limit = node_script_out_of_room; /* it has filled since the last write */
+    if (script->is_busy)
+        logger_write(&node->logger, LOGGER_INFO, "long script ended",
+                     "ms=%" PRIu64 " writes=%" PRIu32,
+                     (uint64_t)((node->now_ns - script->began_ns) / NODE_NS_PER_MS),
+                     limit == NULL ? program->count : 0);
+    if (limit != NULL) {
+        client_note_limit(op->client, &script->request.call, limit);
+        end_run(node);
+        answer_with_error(node, limit);
+        return;
+    }
+    if (node_make_script_command(node, op->client, &script->answer, &command))
+        node_keep_script_answer(node, op, &script->request, &command, &script->answer);
+    else
+        node_refuse_read(node, op, node_script_cannot_expire);
+    end_run(node);
+    forget(node);
+    node_propose_batch(node); /* no later write may get the script's clock */
+}
+
+/* Another node's client is not answered: its stream ends, and it goes to the next leader. */
+static void give_up(struct node *node)
+{
+    struct op *op = &node->long_script.ops.ops[0];
+
+    if (client_is_stream(op->client)) {
+        client_refuse_more(op->client);
+        op->noreply = true;
+    }
+    node_refuse_read(node, op, "this node is stopping: ask another one");
+    forget(node);
+}
+
+/* -- The turn ---------------------------------------------------------------------------------- */
+
+/* Whether all earlier requests of its connection are answered, so that it can be at any time. */
+static bool is_next(const struct node *node)
+{
+    return node_has_long_script(node) &&
+           client_outstanding(node->long_script.ops.ops[0].client) == 1;
+}
+
+static bool may_begin(const struct node *node)
+{
+    return is_next(node) && node->raft.transfer_to == RAFT_NODE_NONE &&
+           node->applied_index == node->raft.last_index && node->waiting.commands == 0;
+}
+
+bool node_long_script_is_due(const struct node *node)
+{
+    return node->long_script.interpreter != NULL || may_begin(node);
+}
+
+static bool has_taken(const struct node *node, uint64_t ms)
+{
+    return node->now_ns - node->long_script.began_ns >= ms * NODE_NS_PER_MS;
+}
+
+static void run_slice(struct node *node)
+{
+    struct node_long_script *script = &node->long_script;
+
+    node_stay_busy(node);
+    if (!script->is_busy && has_taken(node, LONG_SCRIPT_BUSY_MS)) {
+        script->is_busy = true;
+        logger_write(&node->logger, LOGGER_WARN, "long script: writes are refused",
+                     "hint=\"SCRIPT KILL ends it without any effect\"");
+        clients_offer_held(node->clients);
+    }
+    node->scripts.program.budget.until_ns = os_now_ns(node->os) + SLICE_NS;
+    if (has_taken(node, node->config->limits.script_ms))
+        unwind(node, too_long);
+    else if (!os_stack_run(node->os, script->stack))
+        return;
+    finish(node);
+}
+
+static void try_to_begin(struct node *node)
+{
+    struct node_long_script *script = &node->long_script;
+
+    if (!may_begin(node))
+        return;
+    const struct op *op = &script->ops.ops[0];
+    relay_read_request(op_list_asked(&script->ops, op), &script->request);
+    if (node_has_rights(node, script->request.rights))
+        begin(node);
+    else
+        answer_with_error(node, node_lost_rights);
+}
+
+void node_long_script_turn(struct node *node)
+{
+    if (node->phase != NODE_RUNNING) {
+        node_interrupt_script(node);
+        if (is_next(node))
+            give_up(node);
+    }
+    if (!node_runs_long_script(node)) {
+        free_interpreter(&node->long_script);
+        try_to_begin(node);
+    }
+    if (node_runs_long_script(node))
+        run_slice(node);
+}
+
+void node_long_script_release(struct node *node)
+{
+    node_interrupt_script(node);
+    free_interpreter(&node->long_script);
+    op_list_release(&node->long_script.ops);
+}
+
+/* -- Other requests ---------------------------------------------------------------------------- */
+
+bool node_is_behind_script(const struct request *request)
+{
+    switch (request->type) {
+    case REQUEST_CALL:
+        return kv_call_changes(&request->call);
+    case REQUEST_SCRIPT:
+        return !script_is_kill(request);
+    case REQUEST_MEMBER_ADD:
+    case REQUEST_MEMBER_PROMOTE:
+    case REQUEST_MEMBER_REMOVE:
+    case REQUEST_MEMBER_REPLACE:
+        return true;
+    default:
+        return false;
+    }
+}
+
+/* A client that gets no reply would not know that its write is lost. */
+enum client_verdict node_wait_behind_script(struct node *node, struct client *client,
+                                            const struct request *request)
+{
+    if (!node->long_script.is_busy || request->noreply || request->may_be_held)
+        return CLIENT_HELD;
+    if (!client_speaks_resp(client) && !client_is_stream(client))
+        return node_refuse(client, request, REPLY_BUSY, &SCRIPT_BUSY[sizeof "BUSY"],
+                           &node->counters.busy);
+    const enum client_verdict verdict = node_tell_error(client, request, SCRIPT_BUSY);
+    node->counters.busy += verdict == CLIENT_ANSWERED;
+    return verdict;
+}
+
+enum client_verdict node_kill_script(struct node *node, struct client *client,
+                                     const struct request *request)
+{
+    struct buffer answer = { 0 };
+
+    if (client_outstanding(client) != 0)
+        return CLIENT_LATER;
+    if (!node_runs_long_script(node))
+        return node_tell_error(client, request, "NOTBUSY No scripts in execution right now.");
+    unwind(node, killed);
+    finish(node);
+    answer_put(&answer, &(struct kv_answer){ .type = KV_ANSWER_OK });
+    const enum client_verdict verdict = node_answer_pieces(client, request, &answer);
+    buffer_release(&answer);
+    return verdict;
+}
