@@ -106,13 +106,13 @@ class Metrics(unittest.TestCase):
 
 class Protocol(unittest.TestCase):
     def test_codes_of_errors(self):
-        found = re.findall(r'"(ERR_\w+)"', read("server/client/text.c"))
+        found = re.findall(r'"(ERR_\w+)"', read("server/client/text/text.c"))
         told = [codes(cells[0])[0].split()[0] for cells in rows(section("docs/text-protocol.md", "Errors"))
                 if codes(cells[0])]
         self.assertEqual(sorted(found), sorted(told))
 
     def test_requests(self):
-        sources = read("server/client/text.c") + read("server/client/text_operator.c")
+        sources = read("server/client/text/text.c") + read("server/client/text/admin.c")
         forms = set(re.findall(r'"expected: (\w+(?: \w+)?(?: [<\[][^",]*)?)[",]', sources))
         page = read("docs/text-protocol.md")
         self.assertGreater(len(forms), 10)
@@ -121,7 +121,7 @@ class Protocol(unittest.TestCase):
 
 class Clients(unittest.TestCase):
     def test_commands(self):
-        source = read("server/client/redis/commands.c")
+        source = read("server/client/redis/lookup.c")
         found = re.findall(r'^    \{ "([a-z0-9._]+)",.*?\s"([\w-]+)",\s+"\d[\d.]+",', source, re.M | re.S)
         self.assertEqual(len(found), len(re.findall(r'^    \{ "', source, re.M)))
         told = [(name, cells[0]) for cells in rows(read("docs/redis/commands.md"))
@@ -130,7 +130,7 @@ class Clients(unittest.TestCase):
 
     def test_summaries_stand_alone(self):
         """COMMAND DOCS shows one at a time: it begins with a verb, and leans on no neighbour."""
-        source = read("server/client/redis/commands.c")
+        source = read("server/client/redis/lookup.c")
         found = re.findall(r'^    \{ "([a-z0-9._]+)",.*?\s"\d[\d.]+",\s+"([^"]*)"', source, re.M | re.S)
         self.assertEqual(len(found), len(re.findall(r'^    \{ "', source, re.M)))
         self.assertEqual([row for row in found if re.match(r"[^a-z]|(the|this|what) |\w+ them\b", row[1])], [])

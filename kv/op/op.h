@@ -438,7 +438,7 @@ enum kv_common { KV_COMMON_BYTES, KV_COMMON_SIZE, KV_COMMON_MATCHES, KV_COMMON_M
 /* Cursors are at most this large, because some clients keep them in a double. */
 #define KV_CURSOR_MAX ((UINT64_C(1) << 52) - 1)
 
-/* Nodes send these numbers to each other (server/client/relay.h): add new ones at the end. */
+/* Nodes send these numbers to each other (server/client/forward_codec.h): add new ones at the end. */
 enum kv_answer_type {
     KV_ANSWER_OK, /* KV_CALL_SET: `number` is the new version */
     KV_ANSWER_NULL,

@@ -4,8 +4,8 @@
 #include <stdlib.h>
 
 #include "server/client/connection.h"
-#include "server/client/handshakes.h"
-#include "server/client/text.h"
+#include "server/client/text/text.h"
+#include "server/client/tls_handshake.h"
 
 #define ACCEPTS_PER_TURN 64
 #define ACCEPT_PAUSE_NS 100000000u /* after running out of descriptors */

@@ -28,7 +28,7 @@
 #include "server/base/crc32c.h"
 #include "server/base/deadline.h"
 #include "server/client/connection.h"
-#include "server/client/handshakes.h"
+#include "server/client/tls_handshake.h"
 
 _Static_assert(REQUEST_HOST_SIZE_MAX == OS_HOST_MAX - 1, "a request names any host");
 

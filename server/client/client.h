@@ -20,7 +20,7 @@
 #pragma once
 
 #include "server/base/steps.h"
-#include "server/client/password.h"
+#include "server/client/auth/password_file.h"
 #include "server/client/request.h"
 #include "server/client/transport.h"
 #include "server/listener.h"
@@ -128,7 +128,7 @@ void clients_tell_leader(struct clients *clients, const char *place);
  * Meanwhile it names no master, and sends Redis's clients elsewhere (redis/retries.h). */
 void clients_set_leaderless(struct clients *clients, const char *why);
 
-/* Tells a message to its subscribers (redis/subscriptions.h), in the next clients_tell_messages(). */
+/* Tells a message to its subscribers (redis/pubsub/subscriptions.h), in the next clients_tell_messages(). */
 struct kv_message;
 void clients_publish(struct clients *clients, const struct kv_message *message);
 /* Tells messages. Returns false if the turn has no time for more: then call it again in the next one,
@@ -138,7 +138,7 @@ void clients_publish(struct clients *clients, const struct kv_message *message);
  * 1 ms more (KV_CHANNEL_SIZE_MAX). */
 #define CLIENTS_TELL_STEPS_MAX 256u
 bool clients_tell_messages(struct clients *clients, uint64_t *steps);
-/* The same for the event of a key (redis/keyspace.h), and whether any client would be told one. */
+/* The same for the event of a key (redis/pubsub/keyspace_events.h), and whether any client would be told one. */
 struct kv_event;
 void clients_tell_event(struct clients *clients, const struct kv_event *event);
 bool clients_want_events(const struct clients *clients);
@@ -157,7 +157,7 @@ void clients_change_users(struct clients *clients, const struct kv *kv);
 bool clients_are_open(const struct clients *clients);
 /* The same by the user `default` alone, whatever PasswordFile is. */
 bool clients_is_default_open(const struct clients *clients);
-/* Whether a user still has the rights with this mark (redis/rights.h); `rights`: set to them. */
+/* Whether a user still has the rights with this mark (auth/acl.h); `rights`: set to them. */
 struct rights;
 bool clients_have_rights(const struct clients *clients, uint64_t mark,
                          const struct rights **rights);
@@ -230,7 +230,7 @@ bool client_is_gone(const struct client *client);
 struct kv_listener client_listener(struct client *client);
 
 /* Logs that a command of this client was refused with `error`, once for each command
- * (redis/refusals.c). */
+ * (redis/refusal_log.c). */
 void client_note_refused(const struct client *client, const struct kv_argument *arguments,
                          uint32_t count, const char *error);
 /* The same for a call or a script that has reached a limit of the node. */
@@ -254,7 +254,7 @@ void client_set_mark(struct client *client, uint64_t mark);
 uint8_t client_holder(const struct client *client);
 void client_set_holder(struct client *client, uint8_t holder);
 
-/* -- Streams: the clients of other nodes (transport.h, relay.h) -------------------------------- */
+/* -- Streams: the clients of other nodes (transport.h, forward_codec.h) -------------------------------- */
 
 /* Opens a connection without a socket. Returns NULL if out of memory. The owner may use it until
  * `on_end`. */

@@ -21,15 +21,15 @@
  * while that connection is being parsed. They mark it as closing, and clients_flush() closes it. */
 #pragma once
 
+#include "server/base/list.h"
+#include "server/client/auth/acl.h"
 #include "server/client/client.h"
-#include "server/client/list.h"
 #include "server/client/output.h"
-#include "server/client/redis/keyspace.h"
-#include "server/client/redis/rights.h"
-#include "server/client/redis/sentinel.h"
+#include "server/client/redis/commands/sentinel.h"
+#include "server/client/redis/pubsub/keyspace_events.h"
+#include "server/client/redis/pubsub/subscriptions.h"
 #include "server/client/redis/session.h"
-#include "server/client/redis/subscriptions.h"
-#include "server/client/text.h"
+#include "server/client/text/text.h"
 #include "server/tls/certificates.h"
 
 /* What the node knows of the users for a connection's next request: client_await_users(). */
@@ -56,7 +56,7 @@ struct client {
     struct output output;
     uint64_t reserved_bytes; /* estimated size of the replies of pending reads */
     uint32_t outstanding;
-    uint32_t proof; /* by what it has logged in (redis/rights.h) */
+    uint32_t proof; /* by what it has logged in (auth/acl.h) */
 
     uint64_t held_until_ns; /* its large request is not offered again before */
     uint64_t deadline_ns;   /* while on `unfinished` or `lingering` */
@@ -181,7 +181,7 @@ struct clients {
     struct denials denials;
     struct sentinel sentinel;
     struct subscriptions subscriptions;
-    uint32_t events; /* that are told: keyspace.c */
+    uint32_t events; /* that are told: keyspace_events.c */
 };
 
 /* Limits for one connection in a turn, and for all together. A stream has the share of several
@@ -294,7 +294,7 @@ void client_begin_login(struct client *client);
 /* Ends the delay of all connections that were delayed until `until_ns` or earlier. */
 void clients_release_delayed(struct clients *clients, uint64_t until_ns);
 
-/* -- users.c ----------------------------------------------------------------------------------- */
+/* -- user_changes.c ----------------------------------------------------------------------------------- */
 
 /* A follower hears late that a right was taken away. So a request that no store sees stays in the
  * input until this node has applied all that was acknowledged before it. Then it is parsed again,

@@ -16,10 +16,10 @@
 #include <string.h>
 
 #include "server/client/connection.h"
-#include "server/client/foreign.h"
-#include "server/client/handshakes.h"
-#include "server/client/relay.h"
-#include "server/client/text.h"
+#include "server/client/forward_codec.h"
+#include "server/client/text/text.h"
+#include "server/client/text/wrong_protocol.h"
+#include "server/client/tls_handshake.h"
 
 #define LEFTOVER_SIZE_MIN 64u
 #define LARGE_INPUT_SIZE (1u << 20)

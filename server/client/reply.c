@@ -6,8 +6,8 @@
 #include <string.h>
 
 #include "server/client/connection.h"
-#include "server/client/relay.h"
-#include "server/client/text.h"
+#include "server/client/forward_codec.h"
+#include "server/client/text/text.h"
 
 /* -- Memory ------------------------------------------------------------------------------------ */
 

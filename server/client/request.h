@@ -5,7 +5,7 @@
  *
  * To add a command about keys to the text protocol, add a row in `text.c`, and the printing of its
  * answer. To add another command, add its type as the last one here, the command in `text.c` or
- * `text_operator.c` and in the text of `unknown_command` in `text.c`, and a row in the table in
+ * `admin.c` and in the text of `unknown_command` in `text.c`, and a row in the table in
  * `server/node/requests/dispatch.c`. */
 #pragma once
 
@@ -31,8 +31,8 @@ enum request_type {
     REQUEST_AUTH,           /* never passed to the owner */
     /* From another node: up to which index must its store have applied before it may read? */
     REQUEST_INDEX,
-    REQUEST_SCRIPT,  /* `call`: scripts, and calls between them (script_call.h) */
-    REQUEST_SCRIPTS, /* `call`: a question about the scripts that this node knows (script_call.h) */
+    REQUEST_SCRIPT,  /* `call`: scripts, and calls between them (script_op.h) */
+    REQUEST_SCRIPTS, /* `call`: a question about the scripts that this node knows (script_op.h) */
     REQUEST_WAIT,    /* `call`, as soon as it has something to take */
 };
 
@@ -51,7 +51,7 @@ struct request {
     bool is_frozen;      /* it reads what the client has frozen */
     struct kv_call call; /* its arguments are valid only during on_request() */
     struct kv_cost cost; /* of the call; `told` is 0 if it is not known (client.h, value_size) */
-    /* The mark of the rights by which the client's node has allowed it (redis/rights.h). */
+    /* The mark of the rights by which the client's node has allowed it (auth/acl.h). */
     uint64_t rights;
     uint64_t term;    /* INDEX: the term of the node that asks; 0: unknown */
     uint64_t wait_ms; /* WAIT: at most so long; 0: for ever */
@@ -68,7 +68,7 @@ struct request {
 };
 
 /* The error codes of text-protocol.md. Nodes send the numbers of this enum and the next one to each
- * other (relay.h): add new ones at the end. */
+ * other (forward_codec.h): add new ones at the end. */
 enum reply_error {
     REPLY_REDIRECT,
     REPLY_UNAVAILABLE,

@@ -3,7 +3,7 @@
 #include <string.h>
 
 #include "server/client/connection.h"
-#include "server/client/handshakes.h"
+#include "server/client/tls_handshake.h"
 
 bool client_speaks_resp(const struct client *client)
 {

@@ -1,5 +1,5 @@
 /* The transport of a connection: a socket, plain or encrypted, or a stream from another node, which
- * carries the requests of that node's clients (relay.h). Everything else is the same for both. */
+ * carries the requests of that node's clients (forward_codec.h). Everything else is the same for both. */
 #pragma once
 
 #include <stdbool.h>

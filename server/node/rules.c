@@ -1,7 +1,7 @@
 /* Names and rules of users, for those who send them to a node. */
 #include <string.h>
 
-#include "server/client/redis/rights.h"
+#include "server/client/auth/acl.h"
 #include "server/node/node.h"
 
 _Static_assert(NODE_RULE_MAX == KV_USER_RIGHTS_MAX, "a user may have one rule");

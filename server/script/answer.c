@@ -4,8 +4,8 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "server/client/forward_codec.h"
 #include "server/client/redis/resp.h"
-#include "server/client/relay.h"
 
 void answer_put(struct buffer *answer, const struct kv_answer *piece)
 {

@@ -1,4 +1,4 @@
-/* Stored answers: the pieces of kv/op/op.h as bytes (server/client/relay.h), without gaps. */
+/* Stored answers: the pieces of kv/op/op.h as bytes (server/client/forward_codec.h), without gaps. */
 #pragma once
 
 #include "kv/op/op.h"

@@ -1,4 +1,4 @@
-/* Fuzzes what nodes pass on for their clients (server/client/relay.h): whatever the bytes, nothing beyond them is
+/* Fuzzes what nodes pass on for their clients (server/client/forward_codec.h): whatever the bytes, nothing beyond them is
  * read, what is not whole asks for more than there is, and what is whole has all the bytes that it says.
  *
  * The first byte chooses between requests and answers. */
@@ -8,7 +8,7 @@
 #include <string.h>
 
 #include "server/base/endian.h"
-#include "server/client/relay.h"
+#include "server/client/forward_codec.h"
 #include "tests/fuzz/fuzz.h"
 
 /* So that a sanitizer looks at each byte. */

@@ -7,7 +7,7 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "server/client/redis/commands.h"
+#include "server/client/redis/lookup.h"
 #include "tests/fuzz/fuzz.h"
 
 #define ARGUMENTS_MAX 12

@@ -1,4 +1,4 @@
-/* The words of commands, and the calls that come of them (server/client/redis/command_words.h). */
+/* The words of commands, and the calls that come of them (server/client/redis/syntax.h). */
 #include <check.h>
 #include <inttypes.h>
 #include <stdio.h>
@@ -6,7 +6,7 @@
 #include <string.h>
 
 #include "kv/base/bytes.h"
-#include "server/client/redis/command_arguments.h"
+#include "server/client/redis/arguments.h"
 
 #define ARGUMENTS_MAX 16
 #define TEXT_SIZE 512

@@ -7,7 +7,7 @@
 #include <string.h>
 
 #include "server/client/connection.h"
-#include "server/client/relay.h"
+#include "server/client/forward_codec.h"
 #include "server/node/snapshots.h"
 #include "server/node/state.h"
 

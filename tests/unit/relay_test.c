@@ -1,6 +1,6 @@
 /* Requests and answers between nodes: what is encoded decodes to the same, wherever the stream is cut; and what
  * another node cannot mean is refused. */
-#include "server/client/relay.h"
+#include "server/client/forward_codec.h"
 
 #include <check.h>
 #include <stdlib.h>

@@ -15,7 +15,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "server/client/text.h"
+#include "server/client/text/text.h"
 
 struct transcript {
     char *text;

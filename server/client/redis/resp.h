@@ -1,5 +1,5 @@
 /* RESP, the protocol of Redis clients, versions 2 and 3: splits requests into arguments, and prints
- * answers. Pure functions over bytes. The meaning of commands is in commands.h.
+ * answers. Pure functions over bytes. The meaning of commands is in lookup.h.
  *
  * A request is an array of bulk strings, or a line of words ("inline": `PING\r\n`), quoted as in
  * Redis. The result does not depend on how the stream is divided into pieces. The work is linear in

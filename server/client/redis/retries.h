@@ -31,7 +31,7 @@
 #include <stdbool.h>
 #include <stdint.h>
 
-#include "server/client/list.h"
+#include "server/base/list.h"
 #include "server/client/request.h"
 
 struct client;

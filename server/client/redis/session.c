@@ -7,8 +7,8 @@
 
 #include "server/client/connection.h"
 #include "server/client/frozen.h"
-#include "server/client/redis/command_arguments.h"
-#include "server/client/redis/subscribe.h"
+#include "server/client/redis/arguments.h"
+#include "server/client/redis/pubsub/commands.h"
 
 #define BYTES_KEPT (4u << 20) /* of each part of struct session_memory, between turns */
 

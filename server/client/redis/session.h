@@ -1,7 +1,7 @@
 /* The session of a connection that speaks RESP: its settings, its transaction, and the keys that it
  * watches. input.c passes requests to this layer, which turns them into requests for the node.
  * Requests about the connection, or about the server without its store, are answered here
- * (session_commands.c).
+ * (connection.c).
  *
  * WATCH asks the node for the versions of keys, and EXEC sends them with the commands. So the check
  * whether a key has changed is made where the commands are applied, even if the leader has
@@ -10,11 +10,11 @@
 #pragma once
 
 #include "server/base/buffer.h"
-#include "server/client/list.h"
-#include "server/client/redis/commands.h"
+#include "server/base/list.h"
+#include "server/client/redis/lookup.h"
+#include "server/client/redis/pubsub/subscriptions.h"
 #include "server/client/redis/resp.h"
 #include "server/client/redis/retries.h"
-#include "server/client/redis/subscriptions.h"
 
 struct client;
 
@@ -130,7 +130,7 @@ void session_say_set(struct client *client, int64_t count); /* an array in RESP 
 void session_say_map(struct client *client, int64_t count);
 void session_say_error(struct client *client, const char *text); /* "ERR …" */
 
-/* -- session_commands.c ------------------------------------------------------------------------ */
+/* -- connection.c ------------------------------------------------------------------------ */
 
 /* These handle commands that need no request to the node, or make it themselves. Nothing else is
  * pending. When they return, the command is answered or its request is passed to the node. */
@@ -174,12 +174,12 @@ session_answer session_refuse_subcommand;
 /* Whether this layer answers the command with this subcommand, and not the store. */
 bool session_answers(const struct command *command, const struct command_input *input);
 
-/* -- session_describe.c: COMMAND --------------------------------------------------------------- */
+/* -- command.c: COMMAND --------------------------------------------------------------- */
 
 session_answer session_describe;
 extern const struct subcommand session_command[];
 
-/* -- session_acl.c: ACL ------------------------------------------------------------------------ */
+/* -- acl.c: ACL ------------------------------------------------------------------------ */
 
 extern const struct subcommand session_acl[];
 /* Runs a command that this layer answers, once the node knows enough of the users for it
@@ -193,11 +193,11 @@ void session_note_denied(const struct client *client, const char *reason,
 void session_note_denied_script(const struct client *client, const struct rights *rights,
                                 const char *reason, const struct kv_argument *object);
 
-/* -- session_client.c: CLIENT ------------------------------------------------------------------ */
+/* -- client.c: CLIENT ------------------------------------------------------------------ */
 
 extern const struct subcommand session_client[];
 
-/* -- session_info.c: CONFIG, INFO, MEMORY and OBJECT ------------------------------------------- */
+/* -- info.c: CONFIG, INFO, MEMORY and OBJECT ------------------------------------------- */
 
 extern const struct subcommand session_config[];
 extern const struct subcommand session_memory[];
@@ -211,13 +211,13 @@ void session_print_run_id(uint64_t id, char run_id[static SESSION_RUN_ID_SIZE]);
 /* Answers the command that asked for the node's status. */
 void session_put_status(struct client *client, const char *lines);
 
-/* -- refusals.c -------------------------------------------------------------------------------- */
+/* -- refusal_log.c -------------------------------------------------------------------------------- */
 
 /* As client_note_limit(), for the command with this name. */
 void session_note_limit(const struct client *client, const struct kv_argument *name,
                         const char *error);
 
-/* -- transaction.c ----------------------------------------------------------------------------- */
+/* -- multi.c ----------------------------------------------------------------------------- */
 
 /* Queues a request between MULTI and EXEC. */
 void session_queue(struct client *client, const struct request *request);

@@ -2,8 +2,8 @@
 
 #include <string.h>
 
+#include "server/client/auth/acl.h"
 #include "server/client/encode.h"
-#include "server/client/redis/rights.h"
 #include "server/node/state.h"
 
 /* A new leader does not search more for changes of users, and applies all of it first. */

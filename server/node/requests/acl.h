@@ -1,4 +1,4 @@
-/* The rights of users, at the node that carries out a request (server/client/redis/rights.h).
+/* The rights of users, at the node that carries out a request (server/client/auth/acl.h).
  *
  * A client's node checks its requests by the users that it has applied. A right that is taken away
  * must end everywhere before the change is answered. So whoever carries a request out compares the

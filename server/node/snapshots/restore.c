@@ -23,7 +23,7 @@
 #include <string.h>
 
 #include "server/base/endian.h"
-#include "server/client/redis/rights.h"
+#include "server/client/auth/acl.h"
 #include "server/node/state.h"
 
 #define DRAWN_SIZE (ENTRY_CLUSTER_ID_SIZE - 8)

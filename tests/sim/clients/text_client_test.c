@@ -7,7 +7,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "server/client/text.h"
+#include "server/client/text/text.h"
 #include "tests/sim/clients/text_reply.h"
 #include "tests/unit/forked.h"
 

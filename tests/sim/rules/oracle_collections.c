@@ -15,7 +15,7 @@
 #include <string.h>
 
 #include "server/base/buffer.h"
-#include "server/client/redis/commands.h"
+#include "server/client/redis/lookup.h"
 #include "server/client/redis/resp.h"
 #include "tests/sim/clients/resp_words.h"
 #include "tests/sim/rules/oracle_state.h"

@@ -8,7 +8,7 @@
 
 #include "server/base/deadline.h"
 #include "server/base/endian.h"
-#include "server/client/relay.h"
+#include "server/client/forward_codec.h"
 #include "server/node/state.h"
 #include "server/script/answer.h"
 

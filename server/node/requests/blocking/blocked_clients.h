@@ -33,8 +33,8 @@
 #include "kv/op/record.h"
 #include "server/base/buffer.h"
 #include "server/base/heap.h"
+#include "server/base/list.h"
 #include "server/client/client.h"
-#include "server/client/list.h"
 #include "server/peer/wait.h"
 
 struct node;

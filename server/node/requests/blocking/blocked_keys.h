@@ -8,7 +8,7 @@
 
 #include "kv/op/op.h"
 #include "server/base/heap.h"
-#include "server/client/list.h"
+#include "server/base/list.h"
 
 struct node;
 

@@ -31,7 +31,7 @@
 #include "kv/op/record.h"
 #include "raft/raft.h"
 #include "server/base/buffer.h"
-#include "server/client/list.h"
+#include "server/base/list.h"
 #include "server/node/requests/blocking/blocked_keys.h"
 #include "server/peer/peer.h"
 

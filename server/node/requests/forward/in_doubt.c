@@ -4,7 +4,7 @@
 #include <string.h>
 
 #include "server/base/endian.h"
-#include "server/client/relay.h"
+#include "server/client/forward_codec.h"
 #include "server/node/state.h"
 #include "server/script/answer.h"
 

@@ -6,8 +6,8 @@
 #include <string.h>
 
 #include "server/base/deadline.h"
-#include "server/client/relay.h"
-#include "server/client/script_call.h"
+#include "server/client/forward_codec.h"
+#include "server/client/redis/script_op.h"
 #include "server/node/state.h"
 
 /* Beyond these limits, clients are not read, and their requests wait at the connections. */

@@ -4,7 +4,7 @@
 
 #include "server/base/deadline.h"
 #include "server/client/encode.h"
-#include "server/client/relay.h"
+#include "server/client/forward_codec.h"
 #include "server/node/effects.h"
 #include "server/node/state.h"
 

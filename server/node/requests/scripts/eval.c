@@ -8,10 +8,10 @@
 
 #include "server/base/endian.h"
 #include "server/client/encode.h"
-#include "server/client/redis/command_arguments.h"
+#include "server/client/forward_codec.h"
+#include "server/client/redis/arguments.h"
+#include "server/client/redis/script_op.h"
 #include "server/client/redis/session.h"
-#include "server/client/relay.h"
-#include "server/client/script_call.h"
 #include "server/node/state.h"
 #include "server/script/answer.h"
 
@@ -316,7 +316,7 @@ bool node_make_script_command(struct node *node, const struct client *client,
 }
 
 /* Adds the operation with the answer. In front of it is the request, with its size first
- * (server/client/relay.h): if this leader is deposed, the next one gets it (step_down.h). The node that
+ * (server/client/forward_codec.h): if this leader is deposed, the next one gets it (step_down.h). The node that
  * forwards a request has that itself. */
 static void push(struct node *node, struct op_list *list, struct op *op,
                  const struct request *request, const struct buffer *answer)

@@ -22,7 +22,7 @@
 
 #include "kv/overlay/overlay.h"
 #include "server/client/client.h"
-#include "server/client/redis/commands.h"
+#include "server/client/redis/lookup.h"
 #include "server/node/requests/pending_list.h"
 #include "server/script/script.h"
 

@@ -4,8 +4,8 @@
 #include <inttypes.h>
 #include <stdlib.h>
 
-#include "server/client/relay.h"
-#include "server/client/script_call.h"
+#include "server/client/forward_codec.h"
+#include "server/client/redis/script_op.h"
 #include "server/node/state.h"
 #include "server/script/answer.h"
 

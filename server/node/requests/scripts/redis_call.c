@@ -6,8 +6,8 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "server/client/redis/command_arguments.h"
-#include "server/client/redis/rights.h"
+#include "server/client/auth/acl.h"
+#include "server/client/redis/arguments.h"
 #include "server/client/redis/session.h"
 #include "server/node/state.h"
 #include "server/script/answer.h"

@@ -2,9 +2,9 @@
  * leader always gets the source, so a change of the leader does not matter. */
 #include <string.h>
 
-#include "server/client/redis/command_arguments.h"
+#include "server/client/redis/arguments.h"
+#include "server/client/redis/script_op.h"
 #include "server/client/redis/session.h"
-#include "server/client/script_call.h"
 #include "server/node/state.h"
 #include "server/script/answer.h"
 

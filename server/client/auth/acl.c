@@ -1,0 +1,850 @@
+#include "server/client/auth/acl.h"
+
+#include <assert.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "kv/base/glob.h"
+#include "server/base/sha256.h"
+#include "server/client/auth/acl_categories.h"
+#include "server/client/redis/arguments.h"
+#include "server/client/redis/script_op.h"
+
+static const char no_key[] =
+    "NOPERM this user has no permissions to access one of the keys used as arguments";
+static const char no_text_key[] = "this user may not use this key";
+const char rights_no_channel[] =
+    "NOPERM this user has no permissions to access one of the channels used as arguments";
+
+const struct rights rights_of_file = { .name = KV_DEFAULT_USER,
+                                       .mark = RIGHTS_MARK_FILE,
+                                       .is_on = true,
+                                       .may_all = true,
+                                       .may_operate = true };
+const struct rights rights_of_nobody = { .mark = RIGHTS_MARK_NOBODY, .needs_password = true };
+
+/* -- Words ------------------------------------------------------------------------------------- */
+
+const char *rights_next(const struct rights *rights, const char *kinds, uint32_t *at)
+{
+    while (*at < rights->size) {
+        const char *word = rights->words + *at;
+        *at += (uint32_t)strlen(word) + 1;
+        if (strchr(kinds, *word) != NULL)
+            return word;
+    }
+    return NULL;
+}
+
+static bool has_word(const struct rights *rights, const char *wanted)
+{
+    const char *word;
+    uint32_t at = 0;
+
+    while ((word = rights_next(rights, (char[]){ *wanted, '\0' }, &at)) != NULL)
+        if (strcmp(word, wanted) == 0)
+            return true;
+    return false;
+}
+
+#define READS 1u
+#define WRITES 2u
+
+/* What a word about keys allows. `pattern`: set to its pattern. */
+static uint32_t access_of(const char *word, const char **pattern)
+{
+    const bool is_plain = *word == '~';
+
+    *pattern = word + (is_plain ? 1 : 3);
+    return is_plain ? READS | WRITES : word[1] == 'R' ? READS : WRITES;
+}
+
+/* What all words with this very pattern allow together: "%R~a* %W~a*" is "~a*". */
+static uint32_t access_to(const struct rights *rights, const char *wanted)
+{
+    const char *word, *pattern;
+    uint32_t at = 0, access = 0;
+
+    while ((word = rights_next(rights, "~%", &at)) != NULL) {
+        const uint32_t allowed = access_of(word, &pattern);
+        if (strcmp(pattern, wanted) == 0)
+            access |= allowed;
+    }
+    return access;
+}
+
+/* Whether a rule such as "+config|get" is about this command. Who bans SET bans RAFTKV.CAS too. */
+static bool is_about(const char *rule, const struct command *command,
+                     const struct kv_argument *first)
+{
+    const size_t size = strlen(command->name);
+    const char *model = *rule == '-' ? command_model(command) : NULL;
+
+    if (model != NULL && strcmp(rule + 1, model) == 0)
+        return true;
+    if (rule[1] == '@')
+        return strcmp(rule, "+@all") == 0 || strcmp(rule, "-@all") == 0 ||
+               command_is_in(command, first, rule + 2);
+    if (strncmp(rule + 1, command->name, size) != 0)
+        return false;
+    return rule[1 + size] == '\0' ||
+           (rule[1 + size] == '|' && first != NULL && argument_is(first, rule + 2 + size));
+}
+
+/* `first`: the argument after the command's name; or NULL. */
+static bool may_run(const struct rights *rights, const struct command *command,
+                    const struct kv_argument *first)
+{
+    bool is_allowed = false;
+    const char *rule;
+    uint32_t at = 0;
+
+    while ((rule = rights_next(rights, "+-", &at)) != NULL)
+        if (is_about(rule, command, first))
+            is_allowed = *rule == '+';
+    return is_allowed;
+}
+
+static bool depends_on_argument(const struct rights *rights, const struct command *command)
+{
+    const size_t size = strlen(command->name);
+    const char *rule;
+    uint32_t at = 0;
+
+    while ((rule = rights_next(rights, "+-", &at)) != NULL)
+        if (strncmp(rule + 1, command->name, size) == 0 && rule[1 + size] == '|')
+            return true;
+    return command_has_subcommands(command->name);
+}
+
+static void look_up_commands(struct rights *rights)
+{
+    /* Stands for what the text protocol alone has: member, transfer, snapshot. */
+    static const struct command operating = { .name = "(operating)",
+                                              .words = "",
+                                              .group = "server" };
+    uint32_t at = 0;
+
+    for (size_t i = 0; command_at(i) != NULL; i++) {
+        assert(i < RIGHTS_COMMANDS_MAX);
+        if (may_run(rights, command_at(i), NULL))
+            rights->allowed[i / 64] |= UINT64_C(1) << i % 64;
+        if (depends_on_argument(rights, command_at(i)))
+            rights->by_argument[i / 64] |= UINT64_C(1) << i % 64;
+    }
+    rights->may_operate = may_run(rights, &operating, NULL);
+    rights->may_all = has_word(rights, "~*") && has_word(rights, "&*") &&
+                      has_word(rights, "+@all") && rights_next(rights, "-", &at) == NULL;
+}
+
+/* -- Whether a change takes anything away ------------------------------------------------------ */
+
+static bool keeps_command(const struct rights *now, const struct rights *before,
+                          const struct command *command, const struct kv_argument *first)
+{
+    return !may_run(before, command, first) || may_run(now, command, first);
+}
+
+/* Those that the rules of `named` name: "+select|0". */
+static bool keeps_arguments(const struct rights *now, const struct rights *before,
+                            const struct rights *named)
+{
+    const char *rule;
+    uint32_t at = 0;
+
+    while ((rule = rights_next(named, "+-", &at)) != NULL) {
+        const char *bar = strchr(rule, '|');
+        if (bar == NULL)
+            continue;
+        const struct kv_argument name = { (const uint8_t *)rule + 1, (uint32_t)(bar - rule - 1) };
+        const struct kv_argument first = { (const uint8_t *)bar + 1, (uint32_t)strlen(bar + 1) };
+        const struct command *command = command_find(&name);
+        if (command != NULL && !keeps_command(now, before, command, &first))
+            return false;
+    }
+    return true;
+}
+
+static bool keeps_commands(const struct rights *now, const struct rights *before)
+{
+    struct kv_argument subcommand;
+
+    for (size_t i = 0; i < RIGHTS_COMMANDS_MAX / 64; i++)
+        if ((before->allowed[i] & ~now->allowed[i]) != 0)
+            return false;
+    for (size_t i = 0; command_at(i) != NULL; i++)
+        for (size_t k = 0; command_subcommand_at(command_at(i)->name, k, &subcommand); k++)
+            if (!keeps_command(now, before, command_at(i), &subcommand))
+                return false;
+    return (now->may_operate || !before->may_operate) && keeps_arguments(now, before, now) &&
+           keeps_arguments(now, before, before);
+}
+
+/* Of all wider patterns, only "*" is known to include another one. */
+static bool keeps_patterns(const struct rights *now, const struct rights *before)
+{
+    const char *word, *pattern;
+    uint32_t at = 0;
+
+    while ((word = rights_next(before, "&", &at)) != NULL)
+        if (!has_word(now, word) && !has_word(now, "&*"))
+            return false;
+    for (at = 0; (word = rights_next(before, "~%", &at)) != NULL;) {
+        (void)access_of(word, &pattern);
+        const uint32_t had = access_to(before, pattern);
+        if ((had & ~access_to(now, pattern)) != 0 && (had & ~access_to(now, "*")) != 0)
+            return false;
+    }
+    return true;
+}
+
+/* `before` NULL: the default user, as it is at first. */
+static void inherit_marks(struct rights *now, const struct rights *before)
+{
+    if (!now->may_all &&
+        (before == NULL || !keeps_commands(now, before) || !keeps_patterns(now, before)))
+        return;
+    now->earlier[now->earlier_count++] = before == NULL ? RIGHTS_MARK_OPEN : before->mark;
+    for (uint32_t i = 0; before != NULL && i < before->earlier_count; i++)
+        if (now->earlier_count < RIGHTS_EARLIER_MAX)
+            now->earlier[now->earlier_count++] = before->earlier[i];
+}
+
+bool rights_include(const struct rights *rights, uint32_t mark)
+{
+    for (uint32_t i = 0; i < rights->earlier_count; i++)
+        if (rights->earlier[i] == mark)
+            return true;
+    return rights->mark == mark;
+}
+
+/* -- Users ------------------------------------------------------------------------------------- */
+
+/* Takes about 0.1 ms, since it looks at each command. */
+static struct rights *read_user(const struct kv_user *user, uint32_t mark)
+{
+    struct rights *rights = calloc(1, sizeof *rights + user->rights.size);
+
+    if (rights == NULL)
+        abort();
+    memcpy(rights->name, user->name.bytes, user->name.size);
+    rights->mark = mark;
+    rights->size = user->rights.size;
+    for (uint32_t i = 0; i < rights->size; i++)
+        rights->words[i] = user->rights.bytes[i] == ' ' ? '\0' : (char)user->rights.bytes[i];
+    rights->is_on = has_word(rights, "on");
+    rights->needs_password = !has_word(rights, "nopass");
+    look_up_commands(rights);
+    return rights;
+}
+
+static int by_name(const void *left, const void *right)
+{
+    const struct rights *const *a = left, *const *b = right;
+
+    return strcmp((*a)->name, (*b)->name);
+}
+
+static int compare_name(const void *name, const void *right)
+{
+    const struct rights *const *user = right;
+
+    return strcmp(name, (*user)->name);
+}
+
+struct rights *users_find(const struct users *users, const struct kv_argument *name)
+{
+    char text[KV_USER_NAME_MAX + 1] = "";
+
+    if (users->count == 0 || name->size > KV_USER_NAME_MAX ||
+        memchr(name->bytes, '\0', name->size) != NULL)
+        return NULL;
+    memcpy(text, name->bytes, name->size);
+    struct rights **found = bsearch(text, users->all, users->count, sizeof *found, compare_name);
+    return found == NULL ? NULL : *found;
+}
+
+bool rights_is_default(const struct kv_argument *name)
+{
+    return name->size == strlen(KV_DEFAULT_USER) &&
+           memcmp(name->bytes, KV_DEFAULT_USER, name->size) == 0;
+}
+
+struct load {
+    struct users *users;
+    const struct users *before;
+};
+
+static void add_user(void *context, const struct kv_user *user)
+{
+    const struct load *load = context;
+    struct users *users = load->users;
+    const uint32_t mark = (uint32_t)(1 + user->version % (RIGHTS_MARK_NOBODY - 1));
+    struct rights *before = users_find(load->before, &user->name), *rights = before;
+    struct rights **all = realloc(users->all, (users->count + 1) * sizeof *all);
+
+    if (all == NULL)
+        abort();
+    if (before != NULL && before->mark == mark) {
+        before->is_kept = true;
+    } else {
+        rights = read_user(user, mark);
+        if (before != NULL || rights_is_default(&user->name))
+            inherit_marks(rights, before);
+    }
+    users->all = all;
+    users->all[users->count++] = rights;
+}
+
+void users_load(struct users *users, const struct kv *kv, const struct users *before)
+{
+    static const struct kv_argument fallback = { (const uint8_t *)KV_DEFAULT_USER,
+                                                 sizeof KV_DEFAULT_USER - 1 };
+    struct load load = { users, before };
+
+    *users = (struct users){ 0 };
+    kv_each_user(kv, add_user, &load);
+    if (users->count > 0)
+        qsort(users->all, users->count, sizeof *users->all, by_name);
+    users->fallback = users_find(users, &fallback);
+}
+
+void users_release(struct users *users)
+{
+    for (uint32_t i = 0; i < users->count; i++) {
+        if (!users->all[i]->is_kept)
+            free(users->all[i]);
+        else
+            users->all[i]->is_kept = false;
+    }
+    free(users->all);
+    *users = (struct users){ 0 };
+}
+
+bool users_have(const struct users *users, uint64_t mark, const struct rights **rights)
+{
+    const uint32_t of_user = (uint32_t)mark, proof = (uint32_t)(mark >> 32);
+
+    *rights = NULL;
+    if (of_user == RIGHTS_MARK_FILE)
+        return true;
+    if (of_user == RIGHTS_MARK_OPEN && users->fallback == NULL)
+        return users_let_in(users, NULL, proof);
+    for (uint32_t i = 0; i < users->count && *rights == NULL; i++)
+        if (users->all[i]->mark == of_user)
+            *rights = users->all[i];
+    if (*rights != NULL) /* the client's node has looked at the proof */
+        return (*rights)->is_on;
+    for (uint32_t i = 0; i < users->count && *rights == NULL; i++)
+        if (rights_include(users->all[i], of_user))
+            *rights = users->all[i];
+    return *rights != NULL && users_let_in(users, *rights, proof);
+}
+
+static uint32_t proof_of(const char *hash)
+{
+    char digits[9] = "";
+
+    memcpy(digits, hash, sizeof digits - 1);
+    const uint32_t proof = (uint32_t)strtoul(digits, NULL, 16);
+    return proof < RIGHTS_PROOF_HASH_MIN ? RIGHTS_PROOF_HASH_MIN : proof;
+}
+
+bool rights_accept(const struct rights *rights, const struct kv_argument *password, uint32_t *proof)
+{
+    char given[SHA256_TEXT_SIZE + 2] = "#";
+    bool is_right = !rights->needs_password;
+    const char *word;
+    uint32_t at = 0;
+
+    sha256_text(password->bytes, password->size, given + 1);
+    while ((word = rights_next(rights, "#", &at)) != NULL) {
+        uint8_t differs = 0;
+        for (size_t i = 0; i <= SHA256_TEXT_SIZE; i++) /* takes equally long for all */
+            differs |= (uint8_t)(word[i] ^ given[i]);
+        is_right |= differs == 0;
+    }
+    *proof = proof_of(given + 1);
+    return is_right && rights->is_on;
+}
+
+bool users_let_in(const struct users *users, const struct rights *rights, uint32_t proof)
+{
+    const char *word;
+    uint32_t at = 0;
+
+    if (proof == RIGHTS_PROOF_GUEST)
+        return users->count == 0;
+    if (rights == NULL)
+        return true;
+    if (!rights->is_on || !rights->needs_password || proof == RIGHTS_PROOF_CERTIFICATE)
+        return rights->is_on;
+    while ((word = rights_next(rights, "#", &at)) != NULL)
+        if (proof_of(word + 1) == proof)
+            return true;
+    return false;
+}
+
+/* -- Commands ---------------------------------------------------------------------------------- */
+
+const char *rights_check_command(const struct command *command, const struct command_input *input,
+                                 struct command_scratch *scratch)
+{
+    static const char front[] = "NOPERM this user has no permissions to run the '";
+    const struct rights *rights = input->rights;
+    const size_t i = (size_t)(command - command_at(0));
+    const uint64_t bit = UINT64_C(1) << i % 64;
+
+    if (rights == NULL || rights->may_all || (command->flags & COMMAND_NO_AUTH) != 0)
+        return NULL;
+    if ((rights->by_argument[i / 64] & bit) != 0 && input->count > 1
+            ? may_run(rights, command, &input->arguments[1])
+            : (rights->allowed[i / 64] & bit) != 0)
+        return NULL;
+    const struct kv_argument word = input->count > 1 && command_has_subcommands(command->name)
+                                        ? input->arguments[1]
+                                        : (struct kv_argument){ (const uint8_t *)"", 0 };
+    const int size = snprintf(scratch->error, sizeof scratch->error, "%s%s%s%.*s' command", front,
+                              command->name, word.size > 0 ? "|" : "",
+                              word.size > 100 ? 100 : (int)word.size, (const char *)word.bytes);
+    scratch->denied =
+        (struct kv_argument){ (const uint8_t *)scratch->error + strlen(front),
+                              (uint32_t)((size_t)size - strlen(front) - strlen("' command")) };
+    return scratch->error;
+}
+
+static bool may_run_named(const struct rights *rights, const char *name)
+{
+    const struct kv_argument argument = { (const uint8_t *)name, (uint32_t)strlen(name) };
+    const size_t i = (size_t)(command_find(&argument) - command_at(0));
+
+    return (rights->allowed[i / 64] >> i % 64 & 1) != 0;
+}
+
+bool rights_may_watch(const struct rights *rights)
+{
+    return rights == NULL || rights->may_all || rights->may_operate ||
+           may_run_named(rights, "info") || may_run_named(rights, "raftkv.status");
+}
+
+/* -- Keys and channels ------------------------------------------------------------------------- */
+
+static bool fits(const char *pattern, const struct kv_argument *text)
+{
+    struct glob glob = { (const uint8_t *)pattern, (uint32_t)strlen(pattern), UINT64_MAX };
+
+    return glob_matches(&glob, text->bytes, text->size);
+}
+
+/* As in Redis, one pattern must allow all of `access`. 0: any will do. */
+static bool may_touch(const struct rights *rights, const struct kv_argument *key, uint32_t access)
+{
+    const char *word, *pattern;
+    uint32_t at = 0;
+
+    while ((word = rights_next(rights, "~%", &at)) != NULL) {
+        const uint32_t lacking = access & ~access_of(word, &pattern);
+        if ((lacking != access || access == 0) && fits(pattern, key) &&
+            (lacking == 0 || (access_to(rights, pattern) & lacking) != 0))
+            return true;
+    }
+    return false;
+}
+
+static bool may_read_all(const struct rights *rights)
+{
+    return (access_to(rights, "*") & READS) != 0;
+}
+
+bool rights_may_read(const struct rights *rights, const struct kv_argument *key)
+{
+    return rights == NULL || rights->may_all || may_touch(rights, key, READS);
+}
+
+bool rights_may_hear(const struct rights *rights, const struct kv_argument *channel,
+                     bool is_pattern)
+{
+    const char *word;
+    uint32_t at = 0;
+
+    if (rights == NULL || rights->may_all)
+        return true;
+    while ((word = rights_next(rights, "&", &at)) != NULL)
+        if (strcmp(word, "&*") == 0 ||
+            (is_pattern ? strlen(word + 1) == channel->size &&
+                              memcmp(word + 1, channel->bytes, channel->size) == 0
+                        : fits(word + 1, channel)))
+            return true;
+    return false;
+}
+
+/* What a call does to its i-th key, as Redis sees it: whether its answer tells the value, or what
+ * depends on it, and whether it changes the key. 0: it tells only a size or a type. */
+static uint32_t access_by(const struct kv_call *call, uint32_t i)
+{
+    switch (call->opcode) {
+    case KV_CALL_EXISTS:
+    case KV_CALL_LENGTH:
+    case KV_CALL_TYPE:
+    case KV_CALL_MEMORY:
+    case KV_CALL_ENCODING:
+    case KV_CALL_VERSION:
+    case KV_CALL_HEXISTS:
+    case KV_CALL_HLEN:
+    case KV_CALL_HSTRLEN:
+    case KV_CALL_LLEN:
+    case KV_CALL_SCARD:
+    case KV_CALL_SISMEMBER:
+    case KV_CALL_XLEN:
+    case KV_CALL_ZCARD:
+        return 0;
+    case KV_CALL_XREADGROUP:
+        return READS;
+    case KV_CALL_ADD:
+    case KV_CALL_ADD_DECIMAL:
+    case KV_CALL_CHANGE_FIELDS:
+    case KV_CALL_GET_EXPIRE:
+    case KV_CALL_HINCRBY:
+    case KV_CALL_HINCRBYFLOAT:
+    case KV_CALL_LMPOP:
+    case KV_CALL_LPOP:
+    case KV_CALL_MOVE:
+    case KV_CALL_SET_BIT:
+    case KV_CALL_SPOP:
+    case KV_CALL_ZMPOP:
+    case KV_CALL_ZPOP:
+        return READS | WRITES;
+    case KV_CALL_SET:
+    case KV_CALL_DELETE:
+        return WRITES | ((call->options & KV_WITH_OLD) != 0 ? READS : 0);
+    case KV_CALL_COMBINE_BITS:
+    case KV_CALL_SSTORE:
+    case KV_CALL_ZRANGESTORE:
+    case KV_CALL_ZSTORE:
+        return i == 0 ? WRITES : READS;
+    case KV_CALL_COPY:
+        return i == 0 ? READS : WRITES;
+    case KV_CALL_RENAME:
+    case KV_CALL_LMOVE:
+    case KV_CALL_SMOVE:
+        return i == 0 ? READS | WRITES : WRITES;
+    default:
+        return call->opcode < KV_CALL_GET ? WRITES : READS;
+    }
+}
+
+/* Where the call that a command makes does not say all that Redis asks for. */
+static uint32_t more_access_by(const struct command *command)
+{
+    if (command->opcode == KV_CALL_GET_EXPIRE) /* without options, GETEX makes a GET */
+        return WRITES;
+    if (command->opcode == KV_CALL_ZADD && (command->options & KV_ADD_SCORE) != 0) /* ZINCRBY */
+        return READS;
+    return 0;
+}
+
+/* EVAL: the source, then as many keys as the first number says. */
+static bool may_run_on_keys(const struct rights *rights, const struct kv_call *script,
+                            struct kv_argument *key, struct steps *steps)
+{
+    const uint32_t access = (script->options & SCRIPT_READS_ONLY) != 0 ? READS : READS | WRITES;
+    size_t offset = 0;
+
+    (void)kv_call_next(script, &offset, key);
+    for (int64_t i = 0; i < script->numbers[0] && kv_call_next(script, &offset, key); i++) {
+        (void)steps_piece(steps, key->size + rights->size);
+        if (!may_touch(rights, key, access))
+            return false;
+    }
+    return true;
+}
+
+/* SCAN and KEYS: behind the client's pattern come those of the user (kv/op/op.h). */
+static const char *narrow(const struct rights *rights, struct command_scratch *scratch,
+                          struct request *request)
+{
+    static const struct kv_argument any = { (const uint8_t *)"*", 1 };
+    static const struct kv_argument none = { (const uint8_t *)"[", 1 }; /* matches no key */
+    const char *word, *pattern;
+    uint32_t at = 0, count = 0;
+
+    if (scratch->call.count == 0)
+        call_add(scratch, &any);
+    while ((word = rights_next(rights, "~%", &at)) != NULL) {
+        if ((access_of(word, &pattern) & READS) == 0)
+            continue;
+        call_add(scratch,
+                 &(struct kv_argument){ (const uint8_t *)pattern, (uint32_t)strlen(pattern) });
+        count++;
+    }
+    if (count == 0)
+        call_add(scratch, &none);
+    return call_make(scratch, request);
+}
+
+const char *rights_check_call(const struct rights *rights, const struct command *command,
+                              struct command_scratch *scratch, struct request *request)
+{
+    const struct kv_call *call = &request->call;
+    struct kv_argument *argument = &scratch->denied;
+    size_t offset = 0;
+
+    if (rights == NULL || rights->may_all || request->type == REQUEST_SCRIPTS)
+        return NULL;
+    *argument = (struct kv_argument){ (const uint8_t *)"*", 1 };
+    if (request->type == REQUEST_SCRIPT)
+        return may_run_on_keys(rights, call, argument, scratch->steps) ? NULL : no_key;
+    if (call->opcode == KV_CALL_PUBLISH) {
+        (void)kv_call_next(call, &offset, argument);
+        return rights_may_hear(rights, argument, false) ? NULL : rights_no_channel;
+    }
+    if (call->opcode == KV_CALL_CLEAR || call->opcode == KV_CALL_SWAP)
+        return access_to(rights, "*") == (READS | WRITES) ? NULL : no_key;
+    if (call->opcode == KV_CALL_RANDOM)
+        return may_read_all(rights) ? NULL : no_key;
+    if (call->opcode == KV_CALL_SCAN || call->opcode == KV_CALL_FIND)
+        return may_read_all(rights) ? NULL : narrow(rights, scratch, request);
+    for (uint32_t i = 0; kv_call_next(call, &offset, argument); i++) {
+        (void)steps_piece(scratch->steps, argument->size + rights->size);
+        if (kv_call_has_key_at(call, i) &&
+            (!may_touch(rights, argument, access_by(call, i) | more_access_by(command)) ||
+             (kv_is_changes(argument) && !may_read_all(rights)))) /* it names all keys */
+            return no_key;
+    }
+    return NULL;
+}
+
+/* The command of Redis that a call of the text protocol stands for. */
+static const char *name_of_call(enum kv_opcode opcode)
+{
+    switch (opcode) {
+    case KV_CALL_SET:
+        return "set";
+    case KV_CALL_SET_VERSION:
+        return "raftkv.cas";
+    case KV_CALL_DELETE:
+        return "del";
+    case KV_CALL_GET:
+        return "get";
+    default:
+        assert(opcode == KV_CALL_GET_VERSION);
+        return "raftkv.getv";
+    }
+}
+
+/* NULL, or the command that the user may not run. */
+static const char *find_denied(const struct rights *rights, const struct request *request)
+{
+    switch (request->type) {
+    case REQUEST_CALL: {
+        const char *name = name_of_call(request->call.opcode);
+        return may_run_named(rights, name) ? NULL : name;
+    }
+    case REQUEST_VERSION: /* HELLO tells as much */
+        return NULL;
+    case REQUEST_STATUS:
+        return rights_may_watch(rights) ? NULL : "status";
+    case REQUEST_MEMBERS:
+        return rights_may_watch(rights) || may_run_named(rights, "role") ||
+                       may_run_named(rights, "sentinel")
+                   ? NULL
+                   : "members";
+    case REQUEST_SNAPSHOT:
+    case REQUEST_SNAPSHOT_SAVE:
+        return rights->may_operate ? NULL : "snapshot";
+    default:
+        return rights->may_operate                 ? NULL
+               : request->type == REQUEST_TRANSFER ? "transfer"
+                                                   : "member";
+    }
+}
+
+const char *rights_check_text(const struct rights *rights, const struct request *request,
+                              struct kv_argument *denied)
+{
+    size_t offset = 0;
+
+    if (rights == NULL || rights->may_all)
+        return NULL;
+    const char *name = find_denied(rights, request);
+    if (name != NULL) {
+        *denied = (struct kv_argument){ (const uint8_t *)name, (uint32_t)strlen(name) };
+        return "this user may not run this command";
+    }
+    if (request->type != REQUEST_CALL)
+        return NULL;
+    (void)kv_call_next(&request->call, &offset, denied);
+    return may_touch(rights, denied, access_by(&request->call, 0)) ? NULL : no_text_key;
+}
+
+const char *rights_reason(const char *error)
+{
+    return error == no_key || error == no_text_key ? "key"
+           : error == rights_no_channel            ? "channel"
+                                                   : "command";
+}
+
+/* -- Reading the words of ACL SETUSER ---------------------------------------------------------- */
+
+static const char unknown_command[] = "Unknown command or category name in ACL";
+static const char syntax_error[] = "Syntax error";
+
+static const char *read_password(const struct kv_argument *word, uint8_t *text, uint32_t *size)
+{
+    const bool is_removed = *word->bytes == '<' || *word->bytes == '!';
+    const uint8_t *hash = word->bytes + 1;
+
+    if (*word->bytes == '>' || *word->bytes == '<') {
+        sha256_text(hash, word->size - 1, (char *)text + 1);
+    } else {
+        bool is_hash = word->size == SHA256_TEXT_SIZE + 1;
+        for (uint32_t i = 1; i < word->size && is_hash; i++)
+            is_hash = (word->bytes[i] >= '0' && word->bytes[i] <= '9') ||
+                      (word->bytes[i] >= 'a' && word->bytes[i] <= 'f');
+        if (!is_hash)
+            return "The password hash must be exactly 64 characters and contain only lowercase "
+                   "hexadecimal characters";
+        memcpy(text + 1, hash, SHA256_TEXT_SIZE);
+    }
+    *text = is_removed ? '!' : '#';
+    *size = SHA256_TEXT_SIZE + 1;
+    return NULL;
+}
+
+/* %R~ %W~ %RW~ */
+static const char *read_keys(const struct kv_argument *word, uint8_t *text, uint32_t *size)
+{
+    uint32_t i = 1;
+    bool reads = false, writes = false;
+
+    for (; i < word->size && word->bytes[i] != '~'; i++) {
+        const uint8_t letter = word->bytes[i] & 0xdfu;
+        if ((letter != 'R' || reads) && (letter != 'W' || writes))
+            return syntax_error;
+        reads |= letter == 'R';
+        writes |= letter == 'W';
+    }
+    if (i == word->size || (!reads && !writes))
+        return syntax_error;
+    const char *front = reads && writes ? "~" : reads ? "%R~" : "%W~";
+    memcpy(text, front, strlen(front));
+    memcpy(text + strlen(front), word->bytes + i + 1, word->size - i - 1);
+    *size = (uint32_t)strlen(front) + word->size - i - 1;
+    return NULL;
+}
+
+static bool is_category(const char *name)
+{
+    for (size_t i = 0; command_categories[i] != NULL; i++)
+        if (strcmp(name, command_categories[i]) == 0)
+            return true;
+    return strcmp(name, "all") == 0;
+}
+
+/* What follows the bar in a rule. A mistyped ban would ban nothing, so it must be a subcommand that
+ * there is. Of other commands, a first argument may be allowed: "+select|0". */
+static const char *read_subcommand(bool is_ban, const char *name, const struct kv_argument *word)
+{
+    const uint8_t *bar = memchr(word->bytes, '|', word->size);
+    const struct kv_argument first = { word->bytes,
+                                       bar == NULL ? word->size : (uint32_t)(bar - word->bytes) };
+
+    if (bar != NULL)
+        return !is_ban && command_has_subcommand(name, &first)
+                   ? "Allowing first-arg of a subcommand is not supported"
+                   : unknown_command;
+    if (!is_ban && word->size == 0)
+        return syntax_error;
+    return command_has_subcommand(name, word) || (!is_ban && !command_has_subcommands(name))
+               ? NULL
+               : unknown_command;
+}
+
+/* +name -name +@category +name|word */
+static const char *read_command(uint8_t *text, uint32_t size)
+{
+    char name[64];
+    const uint8_t *bar = memchr(text, '|', size);
+    const uint32_t name_size = (uint32_t)(bar == NULL ? size : (uint32_t)(bar - text)) - 1;
+    const struct kv_argument command = { text + 1, name_size };
+
+    for (uint32_t i = 1; i < size; i++)
+        text[i] = text[i] >= 'A' && text[i] <= 'Z' ? text[i] | 0x20u : text[i];
+    if (name_size == 0 || name_size >= sizeof name)
+        return unknown_command;
+    memcpy(name, text + 1, name_size);
+    name[name_size] = '\0';
+    const bool is_known = *name == '@' ? is_category(name + 1) : command_find(&command) != NULL;
+    if ((!is_known && !command_is_elsewhere(name)) || (*name == '@' && bar != NULL))
+        return unknown_command;
+    if (bar == NULL)
+        return NULL;
+    return read_subcommand(*text == '-', name,
+                           &(struct kv_argument){ bar + 1, size - name_size - 2 });
+}
+
+static bool is_word(const struct kv_argument *word)
+{
+    for (uint32_t i = 0; i < word->size; i++)
+        if (word->bytes[i] <= ' ' || word->bytes[i] == 0x7f)
+            return false;
+    return true;
+}
+
+const char *rights_check_name(const struct kv_argument *name)
+{
+    if (name->size == 0 || name->size > KV_USER_NAME_MAX)
+        return "ERR the name of a user has 1 to 256 bytes";
+    return is_word(name) ? NULL : "ERR Usernames can't contain spaces or null characters";
+}
+
+const char *rights_read_word(const struct kv_argument *word, uint8_t *text, uint32_t *size)
+{
+    static const char *const others[][2] = {
+        { "on", "on" },
+        { "off", "off" },
+        { "nopass", "nopass" },
+        { "reset", "reset" },
+        { "resetpass", "resetpass" },
+        { "resetkeys", "resetkeys" },
+        { "resetchannels", "resetchannels" },
+        { "allkeys", "~*" },
+        { "allchannels", "&*" },
+        { "allcommands", "+@all" },
+        { "nocommands", "-@all" },
+        { "alldbs", "" },           /* of Valkey: every user has all databases */
+        { "clearselectors", "" },   /* there are none */
+        { "sanitize-payload", "" }, /* of RESTORE, which is not here */
+        { "skip-sanitize-payload", "" },
+    };
+
+    if (word->size == 0)
+        return syntax_error;
+    for (size_t i = 0; i < sizeof others / sizeof others[0]; i++)
+        if (argument_is(word, others[i][0])) {
+            *size = (uint32_t)strlen(others[i][1]);
+            memcpy(text, others[i][1], *size);
+            return NULL;
+        }
+    if (*word->bytes == '(')
+        return "There are no selectors: make a user for each of them";
+    if (strchr("><#!", *word->bytes) != NULL)
+        return read_password(word, text, size);
+    if (!is_word(word))
+        return syntax_error;
+    memcpy(text, word->bytes, word->size);
+    *size = word->size;
+    switch (*word->bytes) {
+    case '%':
+        return read_keys(word, text, size);
+    case '~':
+    case '&':
+        return NULL;
+    case '+':
+    case '-':
+        return read_command(text, *size);
+    default:
+        return syntax_error;
+    }
+}

@@ -1,0 +1,175 @@
+/* What a change of users means for the connections that there are. */
+#include <stdio.h>
+#include <string.h>
+
+#include "server/client/connection.h"
+#include "server/client/redis/pubsub/commands.h"
+
+static uint32_t mark_of(const struct rights *rights)
+{
+    return rights == NULL ? RIGHTS_MARK_OPEN : rights->mark;
+}
+
+/* Before there can be users, requests have no mark. Nodes of the previous release refuse a proof. */
+uint64_t client_rights_mark(const struct client *client)
+{
+    const uint32_t level = client->clients->level;
+
+    if (level < ENTRY_LEVEL_DATABASES)
+        return RIGHTS_MARK_OPEN;
+    return mark_of(client->rights) | (level < ENTRY_LEVEL_0_3 ? 0 : (uint64_t)client->proof << 32);
+}
+
+const char *client_user(const struct client *client)
+{
+    return client->rights == NULL ? KV_DEFAULT_USER : client->rights->name;
+}
+
+bool clients_have_rights(const struct clients *clients, uint64_t mark, const struct rights **rights)
+{
+    return users_have(&clients->users, mark, rights);
+}
+
+/* -- Changes that this node may not know yet --------------------------------------------------- */
+
+/* A cluster without users is spared the question. */
+bool client_may_have_lost_rights(const struct client *client)
+{
+    return client->clients->users.count > 0 && client->rights != &rights_of_file;
+}
+
+bool client_is_unproven_guest(const struct client *client)
+{
+    return client->proof == RIGHTS_PROOF_GUEST && client->clients->level < ENTRY_LEVEL_0_3;
+}
+
+/* A read that says nothing. */
+static enum step ask(struct client *client)
+{
+    const struct kv_argument nothing = { (const uint8_t *)"", 0 };
+    const struct request request = {
+        .type = REQUEST_CALL,
+        .noreply = true,
+        .is_for_this_node = true,
+        .call = { .opcode = KV_CALL_SAY, .count = 1, .pair = { nothing } },
+    };
+
+    if (!input_may_answer(client))
+        return STEP_WAITS;
+    client->users_known = USERS_ASKED;
+    const enum step step = input_ask(client, &request);
+    if (step != STEP_DONE) {
+        client->users_known = USERS_NOT_ASKED;
+        return step;
+    }
+    return input_may_answer(client) ? STEP_NEXT_TURN : STEP_WAITS;
+}
+
+void client_hear_users(struct client *client, const struct reply *refusal)
+{
+    struct clients *clients = client->clients;
+
+    client->users_known = refusal == NULL ? USERS_KNOWN : USERS_UNKNOWN;
+    if (refusal != NULL)
+        snprintf(clients->why_unknown, sizeof clients->why_unknown, "%s",
+                 refusal->text != NULL ? refusal->text : "there is no leader");
+}
+
+bool client_await_users(struct client *client, enum users_need need, enum step *step)
+{
+    const struct reply refusal = { .type = REPLY_ERROR,
+                                   .error = REPLY_UNAVAILABLE,
+                                   .text = client->clients->why_unknown };
+
+    if (need == USERS_NOT_NEEDED || client->users_known == USERS_KNOWN)
+        return true;
+    if (client->users_known == USERS_NOT_ASKED) {
+        *step = ask(client);
+        return false;
+    }
+    if (need == USERS_WANTED)
+        return true;
+    if (client->session == NULL || !session_is_silent(client->session))
+        client_put_reply(client, &refusal);
+    *step = STEP_DONE;
+    return false;
+}
+
+/* -- Changes that it has applied --------------------------------------------------------------- */
+
+/* If the client waits for an element, that goes to somebody else. */
+static void close_at_once(struct client *client, const char *why)
+{
+    client_close_later(client, why, NULL);
+    if (client->is_blocked)
+        client->clients->owner.on_unblock(client->clients->owner.context, client, CLIENT_HAS_LEFT);
+}
+
+/* Who may no longer log in is logged out. Who waits for an element or a message may have lost the
+ * right to it: the client asks again, if it may. Between MULTI and EXEC stand commands that nobody
+ * would check again. */
+static void change_rights(struct client *client)
+{
+    if (client->rights == &rights_of_nobody) {
+        if (client->is_blocked)
+            close_at_once(client, "its user may no longer log in");
+        else
+            client_end(client);
+        return;
+    }
+    if (client->session == NULL)
+        return;
+    client->session->is_aborted |= client->session->is_in_multi;
+    if (client->is_blocked || !session_may_hear_all(client))
+        close_at_once(client, "the rights of its user have changed");
+}
+
+/* Who is in by a password that is none any more is logged out too: perhaps it was given to a node
+ * that did not know of the change yet. So is who needed none. */
+static const struct rights *find_rights(const struct client *client)
+{
+    const struct users *users = &client->clients->users;
+    const char *text = client_user(client);
+    const struct kv_argument name = { (const uint8_t *)text, (uint32_t)strlen(text) };
+    const struct rights *rights = users_find(users, &name);
+
+    if (rights == NULL && !rights_is_default(&name))
+        return &rights_of_nobody;
+    return users_let_in(users, rights, client->proof) ? rights : &rights_of_nobody;
+}
+
+static void look_up_again(struct client *client)
+{
+    const uint32_t before = mark_of(client->rights);
+
+    if (client->rights == &rights_of_file || client_is_stream(client))
+        return;
+    if (!client->is_trusted) {
+        client_begin_login(client); /* its certificate may name a new user */
+        return;
+    }
+    if (client->proof == RIGHTS_PROOF_GUEST) {
+        client_begin_login(client);
+        if (!client->is_trusted)
+            client->rights = &rights_of_nobody;
+    } else {
+        client->rights = find_rights(client);
+    }
+    if (client->rights != NULL && !rights_include(client->rights, before))
+        change_rights(client);
+}
+
+void clients_change_users(struct clients *clients, const struct kv *kv)
+{
+    struct users before = clients->users;
+
+    users_load(&clients->users, kv, &before);
+    for (struct list_link *at = clients->all.next, *next; at != &clients->all; at = next) {
+        next = at->next;
+        if (CLIENT_OF(at, in_all)->is_open)
+            look_up_again(CLIENT_OF(at, in_all));
+        else
+            CLIENT_OF(at, in_all)->rights = &rights_of_nobody;
+    }
+    users_release(&before);
+}

@@ -1,0 +1,210 @@
+#include "server/client/redis/arguments.h"
+
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "kv/base/glob.h"
+#include "server/client/encode.h"
+
+#define SCRATCH_SIZE_MIN 4096
+#define PATTERN_SIZE_MAX 64
+
+const char command_syntax_error[] = "ERR syntax error";
+const char command_wrong_count[] = "ERR wrong number of arguments for";
+const char command_channel_too_long[] = "ERR a channel or pattern has at most 1024 bytes here";
+_Static_assert(KV_CHANNEL_SIZE_MAX == 1024, "as the error says");
+const char command_too_large[] = "ERR a command or transaction has at most 256 MiB: split it";
+_Static_assert(KV_CALL_SIZE_MAX == 256 << 20, "as the error says");
+const char command_no_number[] = "ERR value is not an integer or out of range";
+
+static uint8_t to_lower(uint8_t byte)
+{
+    return byte >= 'A' && byte <= 'Z' ? byte | 0x20 : byte;
+}
+
+bool argument_is(const struct kv_argument *argument, const char *word)
+{
+    size_t size = strlen(word);
+
+    if (argument->size != size)
+        return false;
+    for (size_t i = 0; i < size; i++)
+        if (to_lower(argument->bytes[i]) != (uint8_t)word[i])
+            return false;
+    return true;
+}
+
+bool argument_fits(const struct kv_argument *pattern, const char *word)
+{
+    uint8_t lower[PATTERN_SIZE_MAX];
+    struct glob glob = { lower, pattern->size, UINT64_MAX };
+
+    if (pattern->size > sizeof lower)
+        return false;
+    for (uint32_t i = 0; i < pattern->size; i++)
+        lower[i] = to_lower(pattern->bytes[i]);
+    return glob_matches(&glob, (const uint8_t *)word, (uint32_t)strlen(word));
+}
+
+bool argument_number(const struct kv_argument *argument, int64_t *number)
+{
+    const uint8_t *at = argument->bytes, *end = at + argument->size;
+    uint64_t sum = 0;
+
+    if (at == end)
+        return false;
+    bool is_negative = *at == '-';
+    uint64_t most = (uint64_t)INT64_MAX + is_negative;
+    at += is_negative;
+    if (at == end || (*at == '0' && argument->size > 1))
+        return false;
+    for (; at < end; at++) {
+        uint8_t digit = (uint8_t)(*at - '0');
+        if (digit > 9 || sum > (most - digit) / 10)
+            return false;
+        sum = sum * 10 + digit;
+    }
+    *number = is_negative ? (int64_t)(0 - sum) : (int64_t)sum;
+    return true;
+}
+
+const char *command_check_database(const struct command_input *input, int64_t number)
+{
+    if (number < 0 || number >= KV_DATABASES)
+        return "ERR DB index is out of range";
+    if (number > 0 && input->level < ENTRY_LEVEL_DATABASES)
+        return "ERR databases other than 0 need the new version on all nodes: upgrade the others";
+    return NULL;
+}
+
+/* -- Calls ------------------------------------------------------------------------------------- */
+
+static void reserve(struct command_scratch *scratch, size_t more)
+{
+    size_t needed = scratch->size + more;
+
+    if (needed <= scratch->capacity)
+        return;
+    scratch->capacity = needed < SCRATCH_SIZE_MIN ? SCRATCH_SIZE_MIN : needed + needed / 4;
+    scratch->bytes = realloc(scratch->bytes, scratch->capacity);
+    if (scratch->bytes == NULL)
+        abort();
+}
+
+void command_scratch_release(struct command_scratch *scratch)
+{
+    free(scratch->bytes);
+    *scratch = (struct command_scratch){ 0 };
+}
+
+void call_begin(const struct command_input *input, struct command_scratch *scratch,
+                enum kv_opcode opcode)
+{
+    scratch->size = 0;
+    scratch->steps = input->steps;
+    scratch->call = (struct kv_call){
+        .opcode = opcode,
+        .value_max = input->value_max,
+        .database = input->database,
+    };
+}
+
+static uint8_t *add_room(struct command_scratch *scratch, size_t size)
+{
+    reserve(scratch, size);
+    scratch->size += size;
+    return scratch->bytes + scratch->size - size;
+}
+
+static inline void copy(struct command_scratch *scratch, const struct kv_argument *argument)
+{
+    uint8_t *room = add_room(scratch, kv_argument_size(argument->size));
+
+    if (scratch->size <= ENCODE_SHORT_BYTES)
+        (void)kv_argument_encode(argument, room);
+    else
+        (void)encode_argument(argument, room, scratch->steps);
+}
+
+void call_add_copy(struct command_scratch *scratch, const struct kv_argument *argument)
+{
+    struct kv_call *call = &scratch->call;
+
+    for (uint32_t i = 0, borrowed = scratch->size == 0 ? call->count : 0; i < borrowed; i++)
+        copy(scratch, &call->pair[i]);
+    copy(scratch, argument);
+    call->count++;
+}
+
+void call_add(struct command_scratch *scratch, const struct kv_argument *argument)
+{
+    if (scratch->size == 0 && scratch->call.count < 2)
+        kv_call_add(&scratch->call, argument->bytes, argument->size);
+    else
+        call_add_copy(scratch, argument);
+}
+
+void call_add_all(const struct command_input *input, struct command_scratch *scratch,
+                  uint32_t first)
+{
+    for (uint32_t i = first; i < input->count; i++) /* the copies count steps */
+        call_add(scratch, &input->arguments[i]);
+}
+
+void call_add_encoded(struct command_scratch *scratch, const uint8_t *bytes, size_t size,
+                      uint32_t count)
+{
+    if (size == 0)
+        return;
+    steps_copy(scratch->steps, add_room(scratch, size), bytes, size);
+    scratch->call.count += count;
+}
+
+void call_add_call(struct command_scratch *scratch, const struct kv_call *call)
+{
+    encode_inner_call(call, add_room(scratch, kv_argument_size(kv_call_size(call))),
+                      scratch->steps);
+    scratch->call.count++;
+}
+
+const char *call_make_script(struct command_scratch *scratch, enum request_type type,
+                             struct request *request)
+{
+    struct kv_call *call = &scratch->call;
+
+    if (scratch->size > 0) {
+        call->arguments = scratch->bytes;
+        call->arguments_size = scratch->size;
+    }
+    if (kv_call_size(call) > KV_CALL_SIZE_MAX)
+        return command_too_large;
+    *request = (struct request){ .type = type, .call = *call };
+    return NULL;
+}
+
+static bool is_proper(const struct command_scratch *scratch)
+{
+    if (scratch->call.arguments_size < KV_BREATH_BYTES)
+        return kv_call_is_proper(&scratch->call);
+    const struct kv_breath breath = breath_of(scratch->steps);
+    return kv_call_check(&scratch->call, &breath);
+}
+
+const char *call_make(struct command_scratch *scratch, struct request *request)
+{
+    const char *error = call_make_script(scratch, REQUEST_CALL, request);
+
+    if (error == NULL && kv_command_type_of(&scratch->call) == KV_CALL && !is_proper(scratch))
+        return "ERR not offered with these arguments"; /* it would stop every node */
+    return error;
+}
+
+/* -- Errors ----------------------------------------------------------------------------- */
+
+const char *command_error(const struct command *command, struct command_scratch *scratch,
+                          const char *text)
+{
+    snprintf(scratch->error, sizeof scratch->error, "%s '%s' command", text, command->name);
+    return scratch->error;
+}

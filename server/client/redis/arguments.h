@@ -1,0 +1,101 @@
+/* Helpers for making requests: they read arguments as words and numbers, and build calls. */
+#pragma once
+
+#include "server/client/redis/lookup.h"
+
+extern const char command_syntax_error[];
+extern const char command_no_number[];
+extern const char command_too_large[];
+extern const char command_channel_too_long[];
+extern const char command_wrong_count[]; /* for command_error() */
+
+/* Whether the argument is this word, in upper or lower case. `word` is in lower case. */
+bool argument_is(const struct kv_argument *argument, const char *word);
+/* The same for a pattern (kv/base/glob.h). A pattern longer than any word matches none, since it could
+ * take very long. */
+bool argument_fits(const struct kv_argument *pattern, const char *word);
+/* Reads an integer in Redis's form: no space, no '+', no leading 0. */
+bool argument_number(const struct kv_argument *argument, int64_t *number);
+
+/* Returns NULL if there is a database of this number, or an error. */
+const char *command_check_database(const struct command_input *input, int64_t number);
+
+/* Begins a call for the input's database. Add arguments, set options and numbers in scratch->call,
+ * and then turn it into a request with call_make(). */
+void call_begin(const struct command_input *input, struct command_scratch *scratch,
+                enum kv_opcode opcode);
+void call_add(struct command_scratch *scratch, const struct kv_argument *argument);
+/* The same for an argument whose bytes do not stay valid until the owner gets the request. */
+void call_add_copy(struct command_scratch *scratch, const struct kv_argument *argument);
+/* Adds all arguments of the input from `first` on. */
+void call_add_all(const struct command_input *input, struct command_scratch *scratch,
+                  uint32_t first);
+/* For calls whose arguments are all encoded. These add `count` encoded arguments, and a call as one
+ * argument. */
+void call_add_encoded(struct command_scratch *scratch, const uint8_t *bytes, size_t size,
+                      uint32_t count);
+void call_add_call(struct command_scratch *scratch, const struct kv_call *call);
+const char *call_make(struct command_scratch *scratch, struct request *request);
+/* The same for requests that are not calls to the store: REQUEST_SCRIPT or REQUEST_SCRIPTS. */
+const char *call_make_script(struct command_scratch *scratch, enum request_type type,
+                             struct request *request);
+
+/* Formats an error as "<text> '<command>' command". */
+const char *command_error(const struct command *command, struct command_scratch *scratch,
+                          const char *text);
+
+/* Returns an error if the key is too long, else NULL. */
+const char *command_check_key(const struct command_input *input, struct command_scratch *scratch,
+                              const struct kv_argument *key);
+
+/* -- Requests that a row's words do not make alone --------------------------------------------- */
+
+#define MAKER(name) \
+    const char *name(const struct command *command, const struct command_input *input, \
+                     struct command_scratch *scratch, struct request *request)
+
+/* keys.c */
+MAKER(make_decrby);
+MAKER(make_getex);
+MAKER(make_cas);
+MAKER(make_freeze);
+MAKER(make_expire);
+MAKER(make_copy);
+MAKER(make_move);
+MAKER(make_swap);
+MAKER(make_flushall);
+MAKER(make_publish);
+MAKER(make_lcs);
+MAKER(make_bitop);
+MAKER(make_hrandfield);
+MAKER(make_sintercard);
+MAKER(make_pop);
+MAKER(make_from_end);
+MAKER(make_object);
+MAKER(make_memory);
+/* acl.c */
+MAKER(make_acl);
+/* zset.c */
+MAKER(make_zadd);
+MAKER(make_range);
+MAKER(make_zcombine);
+/* stream.c */
+MAKER(make_xadd);
+MAKER(make_xtrim);
+MAKER(make_xdel);
+MAKER(make_xsetid);
+MAKER(make_xrange);
+MAKER(make_xread);
+/* stream_group.c */
+MAKER(make_xgroup);
+MAKER(make_xreadgroup);
+MAKER(make_xack);
+MAKER(make_xclaim);
+MAKER(make_xautoclaim);
+MAKER(make_xpending);
+MAKER(make_xinfo);
+/* bitfield.c */
+MAKER(make_bitfield);
+/* scripting.c */
+MAKER(make_eval);
+MAKER(make_script);

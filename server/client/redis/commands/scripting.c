@@ -1,0 +1,56 @@
+/* Makes requests for the commands about scripts. */
+#include "server/client/redis/arguments.h"
+#include "server/client/redis/script_op.h"
+
+#define ARGUMENT(i) (&input->arguments[i])
+
+/* EVAL source keys key… argument…. EVALSHA has a hash instead of the source. */
+MAKER(make_eval)
+{
+    int64_t keys;
+
+    if (!argument_number(ARGUMENT(2), &keys))
+        return command_no_number;
+    if (keys < 0)
+        return "ERR Number of keys can't be negative";
+    if (keys > input->count - 3)
+        return "ERR Number of keys can't be greater than number of args";
+    call_begin(input, scratch, (enum kv_opcode)command->opcode);
+    scratch->call.options = command->options;
+    scratch->call.numbers[0] = keys;
+    call_add(scratch, ARGUMENT(1));
+    call_add_all(input, scratch, 3);
+    return call_make_script(scratch, REQUEST_SCRIPT, request);
+}
+
+/* SCRIPT LOAD source | EXISTS hash… | FLUSH [SYNC | ASYNC] | KILL */
+MAKER(make_script)
+{
+    const struct kv_argument *word = ARGUMENT(1);
+    enum script_opcode opcode;
+    bool is_right;
+
+    if (argument_is(word, "load")) {
+        opcode = SCRIPT_LOAD;
+        is_right = input->count == 3;
+    } else if (argument_is(word, "exists")) {
+        opcode = SCRIPT_EXISTS;
+        is_right = input->count > 2;
+    } else if (argument_is(word, "flush")) {
+        opcode = SCRIPT_FLUSH;
+        is_right = input->count == 2 || (input->count == 3 && (argument_is(ARGUMENT(2), "sync") ||
+                                                               argument_is(ARGUMENT(2), "async")));
+    } else if (argument_is(word, "kill")) {
+        opcode = SCRIPT_KILL;
+        is_right = input->count == 2;
+    } else {
+        return "ERR unknown subcommand: SCRIPT has LOAD, EXISTS, FLUSH and KILL";
+    }
+    if (!is_right)
+        return opcode == SCRIPT_FLUSH ? "ERR SCRIPT FLUSH only support SYNC|ASYNC option"
+                                      : command_error(command, scratch, command_wrong_count);
+    call_begin(input, scratch, (enum kv_opcode)opcode);
+    call_add_all(input, scratch, 2);
+    return call_make_script(scratch, opcode == SCRIPT_KILL ? REQUEST_SCRIPT : REQUEST_SCRIPTS,
+                            request);
+}

@@ -1,0 +1,238 @@
+/* Makes requests about sorted sets: scores, ranges, and what several sets have in common. */
+#include <errno.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "kv/base/bytes.h"
+#include "server/client/redis/arguments.h"
+
+#define ARGUMENT(i) (&input->arguments[i])
+#define SCORE_SIZE_MAX 400 /* of its text: the largest one with all digits fits */
+
+/* -- Scores ------------------------------------------------------------------------------------ */
+
+/* A bound, as Redis reads it: nothing is 0, and what is too large is infinite. */
+static bool read_bound(const struct kv_argument *argument, double *score)
+{
+    char text[SCORE_SIZE_MAX + 1], *end;
+
+    if (argument->size > SCORE_SIZE_MAX)
+        return false;
+    memcpy(text, argument->bytes, argument->size);
+    text[argument->size] = '\0';
+    errno = 0;
+    *score = strtod(text, &end);
+    return end == text + argument->size && *score == *score;
+}
+
+/* A score must be a number, without a space before it, that a double can hold. */
+static bool read_score(const struct kv_argument *argument, double *score)
+{
+    return argument->size > 0 && argument->bytes[0] > ' ' && read_bound(argument, score) &&
+           (errno != ERANGE || (*score != 0 && *score > -1 && *score < 1));
+}
+
+static void store_score(double score, uint8_t bytes[8])
+{
+    uint64_t bits;
+
+    memcpy(&bits, &score, sizeof bits);
+    bytes_store(bytes, sizeof bits, bits);
+}
+
+static bool add_score(struct command_scratch *scratch, const struct kv_argument *argument)
+{
+    uint8_t bytes[8];
+    double score;
+
+    if (!read_score(argument, &score))
+        return false;
+    store_score(score, bytes);
+    call_add_copy(scratch, &(struct kv_argument){ bytes, sizeof bytes });
+    return true;
+}
+
+/* ZADD and ZINCRBY: options, and then pairs of a score and a member. */
+MAKER(make_zadd)
+{
+    static const struct {
+        const char *word;
+        uint16_t option;
+    } options[] = { { "nx", KV_IF_ABSENT },  { "xx", KV_IF_PRESENT },    { "gt", KV_IF_LATER },
+                    { "lt", KV_IF_EARLIER }, { "ch", KV_COUNT_CHANGED }, { "incr", KV_ADD_SCORE } };
+    const uint16_t one_of = KV_IF_ABSENT | KV_IF_LATER | KV_IF_EARLIER;
+    uint16_t given = command->options;
+    uint32_t at = 2;
+
+    for (bool is_option = command->options == 0; is_option && command_has(input, at);) {
+        is_option = false;
+        for (size_t i = 0; i < sizeof options / sizeof options[0] && !is_option; i++) {
+            is_option = argument_is(ARGUMENT(at), options[i].word);
+            given |= is_option ? options[i].option : 0;
+        }
+        at += is_option;
+    }
+    const char *error = command_check_key(input, scratch, ARGUMENT(1));
+    if (error != NULL)
+        return error;
+    if (at == input->count || (input->count - at) % 2 != 0)
+        return command_syntax_error;
+    if ((given & KV_IF_ABSENT) != 0 && (given & KV_IF_PRESENT) != 0)
+        return "ERR XX and NX options at the same time are not compatible";
+    if ((given & one_of & ((given & one_of) - 1)) != 0)
+        return "ERR GT, LT, and/or NX options at the same time are not compatible";
+    if ((given & KV_ADD_SCORE) != 0 && input->count - at > 2)
+        return "ERR INCR option supports a single increment-element pair";
+    call_begin(input, scratch, KV_CALL_ZADD);
+    scratch->call.options = given;
+    call_add_copy(scratch, ARGUMENT(1));
+    for (; command_has(input, at); at += 2) {
+        if (!add_score(scratch, ARGUMENT(at)))
+            return "ERR value is not a valid float";
+        call_add_copy(scratch, ARGUMENT(at + 1));
+    }
+    return call_make(scratch, request);
+}
+
+/* -- Ranges ------------------------------------------------------------------------------------ */
+
+/* "(" before a score leaves it out. */
+static const char *add_score_bound(struct command_scratch *scratch,
+                                   const struct kv_argument *argument)
+{
+    const bool is_open = argument->size > 0 && argument->bytes[0] == '(';
+    const struct kv_argument text = { argument->bytes + is_open, argument->size - is_open };
+    uint8_t bytes[9];
+    double score;
+
+    if (!read_bound(&text, &score))
+        return "ERR min or max is not a float";
+    store_score(score, bytes);
+    bytes[8] = is_open;
+    call_add_copy(scratch, &(struct kv_argument){ bytes, sizeof bytes });
+    return NULL;
+}
+
+static const char *add_name_bound(struct command_scratch *scratch,
+                                  const struct kv_argument *argument)
+{
+    const char first = argument->size > 0 ? (char)argument->bytes[0] : '\0';
+
+    if (first != '[' && first != '(' && (argument->size != 1 || (first != '-' && first != '+')))
+        return "ERR min or max not valid string range item";
+    call_add_copy(scratch, argument);
+    return NULL;
+}
+
+/* The words have one or two keys, the bounds, and options; the row's options say what the bounds
+ * are, if its words do not. */
+MAKER(make_range)
+{
+    const char *error = words_read(command, input, scratch);
+    const struct kv_call read = scratch->call;
+    const uint32_t keys = command->opcode == KV_CALL_ZRANGESTORE ? 2 : 1;
+    const bool is_by_rank = (read.options & (KV_BY_SCORE | KV_BY_NAME)) == 0;
+    int64_t ranks[2] = { 0, 0 };
+
+    if (error != NULL)
+        return error;
+    if (is_by_rank && read.numbers[1] != -1)
+        return "ERR syntax error, LIMIT is only supported in combination with either BYSCORE or "
+               "BYLEX";
+    if ((read.options & KV_BY_NAME) != 0 && (read.options & KV_WITH_VALUES) != 0)
+        return "ERR syntax error, WITHSCORES not supported in combination with BYLEX";
+    call_begin(input, scratch, read.opcode);
+    scratch->call.options = read.options;
+    memcpy(scratch->call.numbers, read.numbers, sizeof read.numbers);
+    for (uint32_t i = 0; i < keys; i++)
+        call_add_copy(scratch, ARGUMENT(1 + i));
+    for (uint32_t i = 0; i < 2 && error == NULL; i++) {
+        const struct kv_argument *bound = ARGUMENT(1 + keys + i);
+        if ((read.options & KV_BY_SCORE) != 0)
+            error = add_score_bound(scratch, bound);
+        else if ((read.options & KV_BY_NAME) != 0)
+            error = add_name_bound(scratch, bound);
+        else if (!argument_number(bound, &ranks[i]))
+            error = command_no_number;
+        else
+            call_add_copy(scratch, &(struct kv_argument){ bound->bytes, 0 });
+    }
+    if (is_by_rank)
+        memcpy(scratch->call.numbers, ranks, sizeof ranks);
+    return error != NULL ? error : call_make(scratch, request);
+}
+
+/* -- Several sets ------------------------------------------------------------------------------ */
+
+struct combination {
+    const struct kv_argument *weights; /* NULL: all are 1 */
+    bool has_scores;
+    int64_t aggregate;
+};
+
+/* Reads the options after the keys. */
+static const char *read_options(const struct command *command, const struct command_input *input,
+                                uint32_t at, uint32_t keys, struct combination *found)
+{
+    static const char *const names[] = { "sum", "min", "max" };
+    const bool joins = command->numbers[0] != KV_SETS_SUBTRACT;
+
+    while (command_has(input, at)) {
+        const uint32_t more = input->count - at - 1;
+        if (joins && more >= keys && argument_is(ARGUMENT(at), "weights")) {
+            found->weights = ARGUMENT(at + 1);
+            at += 1 + keys;
+        } else if (joins && more >= 1 && argument_is(ARGUMENT(at), "aggregate")) {
+            found->aggregate = 0;
+            while (found->aggregate < 3 && !argument_is(ARGUMENT(at + 1), names[found->aggregate]))
+                found->aggregate++;
+            if (found->aggregate == 3)
+                return command_syntax_error;
+            at += 2;
+        } else if (command->opcode == KV_CALL_ZCOMBINE && argument_is(ARGUMENT(at), "withscores")) {
+            found->has_scores = true;
+            at++;
+        } else {
+            return command_syntax_error;
+        }
+    }
+    return NULL;
+}
+
+MAKER(make_zcombine)
+{
+    static const struct kv_argument one = { (const uint8_t *)"1", 1 };
+    static const struct kv_argument nothing = { (const uint8_t *)"", 0 };
+    const bool stores = command->opcode == KV_CALL_ZSTORE;
+    const uint32_t first = stores ? 3 : 2;
+    struct combination found = { NULL, false, KV_TAKE_SUM };
+    int64_t keys;
+
+    if (!argument_number(ARGUMENT(first - 1), &keys))
+        return command_no_number;
+    if (keys < 1)
+        return command_error(command, scratch, "ERR at least 1 input key is needed for");
+    if (keys > input->count - first)
+        return command_syntax_error;
+    const char *error =
+        read_options(command, input, first + (uint32_t)keys, (uint32_t)keys, &found);
+    if (error != NULL)
+        return error;
+    call_begin(input, scratch, (enum kv_opcode)command->opcode);
+    scratch->call.options = found.has_scores ? KV_WITH_VALUES : 0;
+    scratch->call.numbers[0] = command->numbers[0];
+    scratch->call.numbers[1] = found.aggregate;
+    if (stores) {
+        call_add_copy(scratch, ARGUMENT(1));
+        call_add_copy(scratch, &nothing);
+    }
+    for (uint32_t i = 0; i < keys; i++) {
+        error = command_check_key(input, scratch, ARGUMENT(first + i));
+        if (error != NULL)
+            return error;
+        call_add_copy(scratch, ARGUMENT(first + i));
+        if (!add_score(scratch, found.weights != NULL ? &found.weights[i] : &one))
+            return "ERR weight value is not a float";
+    }
+    return call_make(scratch, request);
+}

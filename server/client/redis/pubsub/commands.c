@@ -1,0 +1,340 @@
+#include "server/client/redis/pubsub/commands.h"
+
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "kv/base/glob.h"
+#include "server/base/endian.h"
+#include "server/client/connection.h"
+#include "server/client/redis/arguments.h"
+
+#define IN_SESSION(at) \
+    ((struct subscription *)(void *)((char *)(at)-offsetof(struct subscription, in_session)))
+
+/* Whether the command is about channels, patterns or sharded channels. */
+static enum subscription_kind kind_of(const struct command_input *input)
+{
+    const struct kv_argument *name = &input->arguments[0];
+
+    if (argument_is(name, "psubscribe") || argument_is(name, "punsubscribe"))
+        return OF_PATTERNS;
+    return argument_is(name, "ssubscribe") || argument_is(name, "sunsubscribe") ? OF_SHARDS
+                                                                                : OF_CHANNELS;
+}
+
+/* -- Confirmations ----------------------------------------------------------------------------- */
+
+static const char *const joined[] = { "subscribe", "psubscribe", "ssubscribe" };
+static const char *const left[] = { "unsubscribe", "punsubscribe", "sunsubscribe" };
+
+/* Confirms a change of subscriptions. `name` is NULL if there was nothing to unsubscribe from. As in
+ * Redis, CLIENT REPLY OFF does not suppress this. RESP 3 has a type of its own for what was not asked
+ * for, and for this too. */
+static void confirm(struct client *client, enum subscription_kind kind, const char *what,
+                    const struct kv_argument *name)
+{
+    const struct session *session = client->session;
+    const uint32_t *count = session->subscribed;
+    uint32_t all = kind == OF_SHARDS ? count[OF_SHARDS] : count[OF_CHANNELS] + count[OF_PATTERNS];
+    const char *null = session->version == RESP_3 ? "_" : "$-1";
+    char head[64], size[16], end[24];
+
+    snprintf(size, sizeof size, "$%u\r\n", name == NULL ? 0 : name->size);
+    client_put(client, head,
+               (size_t)snprintf(head, sizeof head, "%c3\r\n$%zu\r\n%s\r\n%s",
+                                session->version == RESP_3 ? '>' : '*', strlen(what), what,
+                                name == NULL ? null : size));
+    if (name != NULL)
+        client_put(client, name->bytes, name->size);
+    client_put(client, end, (size_t)snprintf(end, sizeof end, "\r\n:%u\r\n", all));
+}
+
+/* -- SUBSCRIBE --------------------------------------------------------------------------------- */
+
+/* Whether the name is that of a Sentinel's events, which this node tells by itself. They begin with a
+ * sign, but node-redis omits it. With a digit after the sign, it is a phone number, or the id of a
+ * chat. */
+static bool is_event(const struct kv_argument *name)
+{
+    return (name->size > 1 && (*name->bytes == '+' || *name->bytes == '-') &&
+            (name->bytes[1] < '0' || name->bytes[1] > '9')) ||
+           (name->size > 2 && memcmp(name->bytes, "[-+", 3) == 0) ||
+           argument_is(name, "switch-master");
+}
+
+static const char *why_not(struct client *client, const struct command_input *input)
+{
+    size_t size = 0;
+
+    for (uint32_t i = 1; command_has(input, i); i++) {
+        if (input->arguments[i].size > KV_CHANNEL_SIZE_MAX)
+            return command_channel_too_long;
+        if (!rights_may_hear(client->rights, &input->arguments[i], kind_of(input) == OF_PATTERNS)) {
+            session_note_denied(client, "channel", &input->arguments[i], NULL);
+            return rights_no_channel;
+        }
+        size += sizeof(struct topic) + sizeof(struct subscription) + input->arguments[i].size;
+    }
+    return clients_make_room(client->clients, client, size)
+               ? NULL
+               : "OOM memory for clients is used up (ClientMemoryBytes)";
+}
+
+static void join(struct client *client, enum subscription_kind kind, const struct kv_argument *name)
+{
+    subscriptions_add(client, kind, name);
+    confirm(client, kind, joined[kind], name);
+}
+
+static void deny(struct client *client, const char *error, const struct kv_argument *object)
+{
+    session_note_denied(client, rights_reason(error), object, NULL);
+    session_say_error(client, error);
+}
+
+/* Subscribes to the channels that the client has asked for, and confirms them. Its rights may have
+ * changed since it has asked. */
+static void end_subscribe(struct client *client)
+{
+    struct session *session = client->session;
+    const struct kv_call names = {
+        .arguments = session->asked.bytes,
+        .arguments_size = session->asked.size,
+    };
+    struct kv_argument name = { (const uint8_t *)session->last->name,
+                                (uint32_t)strlen(session->last->name) };
+    const struct command_input input = { .arguments = &name, .count = 1, .rights = client->rights };
+    const char *error =
+        rights_check_command(session->last, &input, &client->clients->memory_for_sessions.scratch);
+    size_t offset = 0;
+
+    if (error != NULL) {
+        deny(client, error, &name);
+        return;
+    }
+    while (kv_call_next(&names, &offset, &name))
+        if (rights_may_hear(client->rights, &name, session->subscribes_to == OF_PATTERNS))
+            join(client, session->subscribes_to, &name);
+        else
+            deny(client, rights_no_channel, &name);
+}
+
+/* The question has an answer when this node has applied all that was acknowledged before it. So the
+ * client is told nothing old. */
+enum step session_subscribe(struct client *client, const struct command_input *input)
+{
+    struct command_scratch *scratch = &client->clients->memory_for_sessions.scratch;
+    const char *error = why_not(client, input);
+    struct request request = { 0 };
+    bool are_events = true;
+
+    if (error != NULL) {
+        session_say_error(client, error);
+        return STEP_DONE;
+    }
+    for (uint32_t i = 1; command_has(input, i); i++)
+        are_events = are_events && is_event(&input->arguments[i]);
+    for (uint32_t i = 1; command_has(input, i) && are_events; i++)
+        join(client, kind_of(input), &input->arguments[i]);
+    if (are_events) {
+        client_queue_flush(client);
+        return STEP_DONE;
+    }
+    client->session->on_told = end_subscribe;
+    client->session->subscribes_to = kind_of(input);
+    call_begin(input, scratch, KV_CALL_SAY);
+    call_add(scratch, &(struct kv_argument){ (const uint8_t *)"", 0 });
+    (void)call_make(scratch, &request);
+    request.is_for_this_node = true;
+    return session_ask_about(client, input, &request);
+}
+
+/* -- UNSUBSCRIBE ------------------------------------------------------------------------------- */
+
+/* Removes a subscription and confirms it. */
+static void leave(struct client *client, struct subscription *subscription)
+{
+    const enum subscription_kind kind = subscription->topic->kind;
+    uint8_t bytes[KV_CHANNEL_SIZE_MAX];
+    const struct kv_argument name = { bytes, subscription->topic->size };
+
+    memcpy(bytes, subscription->topic->name, name.size);
+    subscriptions_remove(client, subscription);
+    confirm(client, kind, left[kind], &name);
+}
+
+static void leave_all(struct client *client, enum subscription_kind kind)
+{
+    struct list_link *all = &client->session->subscriptions;
+
+    if (client->session->subscribed[kind] == 0)
+        confirm(client, kind, left[kind], NULL);
+    for (struct list_link *at = all->next, *next; at != all; at = next) {
+        next = at->next;
+        if (IN_SESSION(at)->topic->kind == kind)
+            leave(client, IN_SESSION(at));
+    }
+}
+
+/* Without names, removes all of the kind. */
+enum step session_unsubscribe(struct client *client, const struct command_input *input)
+{
+    const enum subscription_kind kind = kind_of(input);
+
+    if (input->count == 1)
+        leave_all(client, kind);
+    for (uint32_t i = 1; command_has(input, i); i++) {
+        struct subscription *found = subscriptions_find(client, kind, &input->arguments[i]);
+        if (found != NULL)
+            leave(client, found);
+        else
+            confirm(client, kind, left[kind], &input->arguments[i]);
+    }
+    client_queue_flush(client);
+    return STEP_DONE;
+}
+
+bool session_may_hear_all(const struct client *client)
+{
+    const struct list_link *all = &client->session->subscriptions;
+
+    for (const struct list_link *at = all->next; at != all; at = at->next) {
+        const struct topic *topic = IN_SESSION(at)->topic;
+        const struct kv_argument name = { topic->name, topic->size };
+        if (!rights_may_hear(client->rights, &name, topic->kind == OF_PATTERNS))
+            return false;
+    }
+    return true;
+}
+
+void session_unsubscribe_all(struct client *client)
+{
+    struct list_link *all = &client->session->subscriptions;
+
+    while (!list_is_empty(all))
+        subscriptions_remove(client, IN_SESSION(all->next));
+}
+
+/* -- PUBSUB ------------------------------------------------------------------------------------ */
+
+#define IN_KIND(at) ((struct topic *)(void *)((char *)(at)-offsetof(struct topic, in_kind)))
+
+/* Whether the subcommand is about sharded channels. */
+static enum subscription_kind kind_asked(const struct command_input *input)
+{
+    return (input->arguments[1].bytes[0] | 0x20) == 's' ? OF_SHARDS : OF_CHANNELS;
+}
+
+static bool is_asked(const struct topic *topic, const struct command_input *input)
+{
+    struct glob glob = { .steps = UINT64_MAX };
+
+    if (input->count == 2)
+        return true;
+    glob.pattern = input->arguments[2].bytes;
+    glob.size = input->arguments[2].size;
+    return glob_matches(&glob, topic->name, topic->size);
+}
+
+/* CHANNELS, SHARDCHANNELS [pattern] */
+static enum step say_channels(struct client *client, const struct command_input *input)
+{
+    const struct list_link *all = &client->clients->subscriptions.all[kind_asked(input)];
+    int64_t count = 0;
+
+    if (input->count > 3 || (input->count == 3 && input->arguments[2].size > KV_CHANNEL_SIZE_MAX)) {
+        session_say_error(client,
+                          input->count > 3 ? command_syntax_error : command_channel_too_long);
+        return STEP_DONE;
+    }
+    for (const struct list_link *at = all->next; at != all; at = at->next)
+        count += is_asked(IN_KIND(at), input);
+    session_say_array(client, count);
+    for (const struct list_link *at = all->next; at != all; at = at->next)
+        if (is_asked(IN_KIND(at), input))
+            session_say_bytes(client, IN_KIND(at)->name, IN_KIND(at)->size);
+    return STEP_DONE;
+}
+
+/* The names as in struct client_audience. */
+static struct buffer encode_names(const struct command_input *input)
+{
+    struct buffer names = { 0 };
+
+    for (uint32_t i = 2; command_has(input, i); i++) {
+        const struct kv_argument *name = &input->arguments[i];
+        uint8_t size[sizeof name->size];
+        store_u32(size, name->size);
+        if (!buffer_reserve(&names, sizeof size + name->size))
+            abort();
+        buffer_add(&names, size, sizeof size);
+        buffer_add(&names, name->bytes, name->size);
+    }
+    return names;
+}
+
+/* Counts the subscribers at all nodes; in a transaction, at this one, since that cannot wait. Returns
+ * false if those at others are not known yet. */
+static bool count_audience(struct client *client, struct client_audience *audience)
+{
+    const struct clients_owner *owner = &client->clients->owner;
+
+    if (client->session->aside == NULL && audience->count > 0 && owner->add_audience != NULL &&
+        !owner->add_audience(owner->context, audience))
+        return false;
+    clients_add_audience(client->clients, audience);
+    return true;
+}
+
+static void say_audience(struct client *client, const struct command_input *input,
+                         const struct client_audience *audience)
+{
+    session_say_array(client, 2 * (int64_t)audience->count);
+    for (uint32_t i = 0; i < audience->count; i++) {
+        session_say_bytes(client, input->arguments[i + 2].bytes, input->arguments[i + 2].size);
+        session_say_number(client, audience->subscribers[i]);
+    }
+}
+
+/* NUMSUB, SHARDNUMSUB [channel…] */
+static enum step say_counts(struct client *client, const struct command_input *input)
+{
+    struct buffer names = encode_names(input);
+    struct client_audience audience = {
+        .request = client_request_number(client),
+        .is_sharded = kind_asked(input) == OF_SHARDS,
+        .count = input->count - 2,
+        .size = (uint32_t)names.size,
+        .channels = buffer_front(&names),
+        .subscribers = calloc(input->count, sizeof *audience.subscribers),
+    };
+    enum step step = STEP_DONE;
+
+    if (audience.subscribers == NULL)
+        abort();
+    if (names.size > CLIENT_AUDIENCE_BYTES_MAX)
+        session_say_error(client, "ERR the names of the channels have more than 64 KiB: ask for "
+                                  "fewer at a time");
+    else if (count_audience(client, &audience))
+        say_audience(client, input, &audience);
+    else
+        step = STEP_HELD;
+    free(audience.subscribers);
+    buffer_release(&names);
+    return step;
+}
+
+/* NUMPAT: patterns, however many have subscribed to each. */
+static enum step count_patterns(struct client *client, const struct command_input *input)
+{
+    (void)input;
+    session_say_number(client, (int64_t)client->clients->subscriptions.topic_count[OF_PATTERNS]);
+    return STEP_DONE;
+}
+
+const struct subcommand session_pubsub[] = {
+    { "channels", -2, say_channels },  { "numpat", 2, count_patterns },
+    { "numsub", -2, say_counts },      { "shardchannels", -2, say_channels },
+    { "shardnumsub", -2, say_counts }, { .name = NULL },
+};

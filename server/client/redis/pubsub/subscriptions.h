@@ -1,0 +1,89 @@
+/* What the clients of this node have subscribed to, and the messages that they are told.
+ *
+ * Each node applies the same messages in the same order (kv/store/notify.h), and tells them to its own
+ * clients. So every subscriber hears each message once, and all hear them in one order. A connection
+ * that cannot be told everything is closed, so its client knows that it has to ask anew.
+ *
+ * A subscription begins when the node answers SUBSCRIBE, like a read: when it has applied all that
+ * was acknowledged by then. Messages before that moment are not told.
+ *
+ * Telling one message to many subscribers takes longer than a turn may. So messages wait in a queue,
+ * and a turn tells some: see clients_tell_messages(). */
+#pragma once
+
+#include "kv/base/siphash.h"
+#include "kv/store/notify.h"
+#include "server/base/list.h"
+
+struct client;
+struct clients;
+struct session;
+
+enum message_type { MESSAGE_PLAIN, MESSAGE_SHARDED, MESSAGE_EVENT /* keyspace_events.h */ };
+enum subscription_kind { OF_CHANNELS, OF_PATTERNS, OF_SHARDS, SUBSCRIPTION_KINDS };
+
+/* A hash table of structs that begin with a `struct hashed`. All zero: empty. */
+struct hashed {
+    struct hashed *next;
+    uint64_t hash;
+};
+struct hashes {
+    struct hashed **buckets;
+    uint64_t capacity, count;
+};
+
+/* A channel or pattern to which at least one client has subscribed. */
+struct topic {
+    struct hashed in_topics;
+    struct list_link in_kind; /* subscriptions.all */
+    struct list_link subscriptions;
+    uint64_t count;  /* of these */
+    uint64_t passed; /* as in a subscription */
+    enum subscription_kind kind;
+    bool hears_events; /* its name begins with `__key` */
+    uint32_t size;
+    uint8_t name[];
+};
+
+struct subscription {
+    struct hashed in_pairs;
+    struct topic *topic;
+    struct session *session;
+    struct list_link in_topic, in_session;
+    uint64_t first;  /* the number of the first message that it is told */
+    uint64_t passed; /* the last message that was told, or need not be */
+};
+
+/* All subscriptions of a node. All zero, with empty lists: none. */
+struct subscriptions {
+    struct hash_key key; /* drawn with the first subscription */
+    struct hashes topics, pairs;
+    struct list_link all[SUBSCRIPTION_KINDS];
+    struct list_link sessions;    /* that have subscriptions */
+    struct message *first, *last; /* to be told */
+    uint64_t number;              /* of the last message that was added */
+    uint64_t topic_count[SUBSCRIPTION_KINDS];
+    uint64_t event_channels, event_patterns; /* that hear events */
+    bool all_hear_events; /* all patterns do, since a client has asked for events */
+};
+
+void subscriptions_init(struct subscriptions *subscriptions);
+void subscriptions_release(struct subscriptions *subscriptions); /* no client may be left */
+
+/* Adds a subscription, unless the client has it already. */
+void subscriptions_add(struct client *client, enum subscription_kind kind,
+                       const struct kv_argument *name);
+/* Returns the client's subscription, or NULL. */
+struct subscription *subscriptions_find(const struct client *client, enum subscription_kind kind,
+                                        const struct kv_argument *name);
+void subscriptions_remove(struct client *client, struct subscription *subscription);
+
+/* How many clients have subscribed to one. */
+uint64_t subscriptions_of(const struct subscriptions *subscriptions, enum subscription_kind kind,
+                          const struct kv_argument *name);
+/* Whether any pattern can match such messages. */
+bool subscriptions_have_patterns(const struct subscriptions *subscriptions, enum message_type type);
+/* Adds a message to the queue, if anyone may have to be told. Takes the same time however many
+ * patterns there are: clients_tell_messages() compares them. */
+void subscriptions_tell(struct clients *clients, enum message_type type,
+                        const struct kv_argument *channel, const struct kv_argument *text);
