@@ -6,7 +6,7 @@
 
 #include <stdbool.h>
 
-#include "cli/command.h"
+#include "cli/commands.h"
 #include "server/base/error.h"
 
 struct arguments {

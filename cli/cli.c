@@ -11,10 +11,10 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-#include "cli/escape.h"
-#include "cli/line_reader.h"
-#include "cli/progress.h"
-#include "cli/store.h"
+#include "cli/net/resp_client.h"
+#include "cli/terminal/escape.h"
+#include "cli/terminal/line_reader.h"
+#include "cli/terminal/progress.h"
 #include "kv/types/acl.h"
 #include "server/os/os_linux.h"
 

@@ -7,12 +7,12 @@
 #include <stdint.h>
 
 #include "cli/arguments.h"
-#include "cli/connection.h"
-#include "cli/places.h"
+#include "cli/net/addresses.h"
+#include "cli/net/connection.h"
 #include "server/base/error.h"
 #include "server/config/config.h"
 
-/* Exit codes. cli_exits in command.c describes them for users. */
+/* Exit codes. cli_exits in commands.c describes them for users. */
 enum cli_exit {
     CLI_DONE = 0,
     CLI_NO = 1,        /* the answer is no: no such key, another version, refused */

@@ -5,8 +5,8 @@
 #include <string.h>
 
 #include "cli/cli.h"
-#include "cli/help.h"
-#include "cli/lines.h"
+#include "cli/help/help.h"
+#include "cli/repl.h"
 #include "server/os/os_linux.h"
 
 /* Restores the usual effect of signals, which os_linux_new() has changed for a server: SIGINT,

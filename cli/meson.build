@@ -1,12 +1,12 @@
 # The command line for users and operators, and its man page and shell completions, which are made from
 # the table of commands.
 edit_dep = dependency('libedit', required: false) # optional: it edits typed lines
-cli_lib = static_library('cli', edit_dep.found() ? 'editor_libedit.c' : 'editor_plain.c',
-  'arguments.c', 'backup.c', 'bench.c', 'check.c', 'cli.c', 'collection.c', 'columns.c', 'command.c',
-  'connection.c', 'data.c', 'escape.c', 'export.c', 'hash.c', 'help.c', 'import.c',
-  'line_reader.c', 'lines.c', 'member.c', 'new_cluster.c', 'operator.c', 'owner.c',
-  'pace.c', 'places.c', 'progress.c',
-  'samples.c', 'store.c', 'stream_parts.c', 'user.c', 'walk.c', 'watch.c', 'words.c',
+cli_lib = static_library('cli', edit_dep.found() ? 'terminal/editor_libedit.c' : 'terminal/editor_plain.c',
+  'arguments.c', 'cluster/backup.c', 'bench/bench.c', 'cluster/check.c', 'cli.c', 'export/read_collection.c', 'terminal/columns.c', 'commands.c',
+  'net/connection.c', 'keys/keys.c', 'terminal/escape.c', 'export/export.c', 'cluster/compare.c', 'help/help.c', 'export/import.c',
+  'terminal/line_reader.c', 'repl.c', 'cluster/member.c', 'cluster/recover.c', 'net/admin_client.c', 'cluster/chown.c',
+  'export/pace.c', 'net/addresses.c', 'terminal/progress.c',
+  'bench/samples.c', 'net/resp_client.c', 'export/read_stream.c', 'cluster/user.c', 'keys/scan.c', 'keys/watch.c', 'export/word_list.c',
   'secure/authority.c', 'secure/closing.c', 'secure/folder.c', 'secure/make.c', 'secure/names.c',
   'secure/status.c', 'secure/steps.c',
   'status/ask.c', 'status/cluster.c', 'status/facts.c', 'status/judge.c', 'status/links.c',
@@ -19,7 +19,7 @@ cli_exe = executable('raftkv', 'main.c',
   include_directories: root_inc, link_with: cli_libs, dependencies: [cjson_dep, aio_dep, openssl_dep],
   install: true)
 
-pages_exe = executable('raftkv-pages', 'completion.c', 'manual.c', 'pages.c',
+pages_exe = executable('raftkv-pages', 'help/completion.c', 'help/man_page.c', 'help/generate.c',
   include_directories: root_inc, link_with: cli_libs, dependencies: [cjson_dep, aio_dep, openssl_dep])
 cli_pages = []
 foreach page : [['man', 'raftkv.1', get_option('mandir') / 'man1'],

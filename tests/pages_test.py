@@ -150,7 +150,7 @@ class Tool(unittest.TestCase):
     """The command line `raftkv`."""
 
     def test_commands(self):
-        found = re.findall(r'^    \{ "([\w ]+)",\s+"([^"]*)",\s+GROUP_', read("cli/command.c"), re.M)
+        found = re.findall(r'^    \{ "([\w ]+)",\s+"([^"]*)",\s+GROUP_', read("cli/commands.c"), re.M)
         self.assertGreater(len(found), 0)
         told = [code for cells in rows(section("docs/cli.md", "Commands")) for code in codes(cells[0])]
         self.assertEqual(sorted(f"{name} {arguments}".strip() for name, arguments in found), sorted(told))

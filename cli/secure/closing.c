@@ -4,10 +4,10 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "cli/columns.h"
 #include "cli/secure/steps.h"
 #include "cli/status/cluster.h"
 #include "cli/status/links.h"
+#include "cli/terminal/columns.h"
 #include "server/base/date.h"
 
 /* Nodes as sets, like those of cluster_find(). */

@@ -10,7 +10,7 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-#include "cli/line_reader.h"
+#include "cli/terminal/line_reader.h"
 
 #define DEFAULT_NAME "secure"
 #define PART_PATH_MAX (FOLDER_PATH_MAX + 8)

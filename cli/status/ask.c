@@ -6,8 +6,8 @@
 #include <unistd.h>
 
 #include "cli/cli.h"
-#include "cli/escape.h"
 #include "cli/status/survey.h"
+#include "cli/terminal/escape.h"
 
 #define NS_PER_MS 1000000
 #define TIMEOUT_NS_MAX (2000ull * NS_PER_MS) /* a healthy node answers sooner */

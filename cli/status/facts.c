@@ -6,9 +6,9 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "cli/columns.h"
 #include "cli/status/cluster.h"
 #include "cli/status/links.h"
+#include "cli/terminal/columns.h"
 
 #define CLOCK_AHEAD_MS 1000 /* a smaller difference is normal */
 #define FEW_ENTRIES 50      /* so many entries are always on their way to a follower */

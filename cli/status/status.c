@@ -6,10 +6,10 @@
 #include <string.h>
 
 #include "cli/cli.h"
-#include "cli/columns.h"
-#include "cli/escape.h"
 #include "cli/status/judge.h"
 #include "cli/status/survey.h"
+#include "cli/terminal/columns.h"
+#include "cli/terminal/escape.h"
 
 /* -- The table of nodes ------------------------------------------------------------------------ */
 

@@ -11,8 +11,8 @@
 #include <stdbool.h>
 #include <stdint.h>
 
-#include "cli/connection.h"
-#include "cli/places.h"
+#include "cli/net/addresses.h"
+#include "cli/net/connection.h"
 
 struct cli;
 

@@ -6,8 +6,8 @@
 #include <string.h>
 
 #include "cli/arguments.h"
-#include "cli/connection.h"
-#include "cli/help.h"
+#include "cli/help/help.h"
+#include "cli/net/connection.h"
 #include "server/os/os_linux.h"
 
 #define WORDS_MAX 8

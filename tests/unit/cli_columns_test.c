@@ -4,7 +4,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 
-#include "cli/columns.h"
+#include "cli/terminal/columns.h"
 
 #define COUNT(table) ((int)(sizeof(table) / sizeof((table)[0])))
 

@@ -4,7 +4,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "cli/escape.h"
+#include "cli/terminal/escape.h"
 
 #define COUNT(table) ((int)(sizeof(table) / sizeof((table)[0])))
 #define BYTES(text) text, sizeof(text) - 1

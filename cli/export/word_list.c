@@ -1,0 +1,36 @@
+#include "cli/export/word_list.h"
+
+#include <stdlib.h>
+
+void words_add(struct buffer *words, const void *bytes, size_t word_size)
+{
+    uint32_t size = (uint32_t)word_size;
+
+    if (!buffer_reserve(words, sizeof size + size))
+        abort();
+    buffer_add(words, &size, sizeof size);
+    buffer_add(words, bytes, size);
+}
+
+struct store_word words_next(const uint8_t *words, size_t *offset)
+{
+    uint32_t size;
+
+    memcpy(&size, words + *offset, sizeof size);
+    const struct store_word word = { words + *offset + sizeof size, size };
+    *offset += sizeof size + size;
+    return word;
+}
+
+size_t words_begin(struct buffer *words)
+{
+    words_add(words, "", 0);
+    return words->size;
+}
+
+void words_end(struct buffer *words, size_t begin)
+{
+    const uint32_t size = (uint32_t)(words->size - begin);
+
+    memcpy(buffer_end(words) - size - sizeof size, &size, sizeof size);
+}

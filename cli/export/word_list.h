@@ -1,0 +1,12 @@
+/* Words of any bytes in a buffer, one after the other, each after its size. */
+#pragma once
+
+#include "cli/net/resp_client.h"
+
+void words_add(struct buffer *words, const void *bytes, size_t size);
+/* Returns the word at `*offset`, borrowed, and moves `*offset` behind it. */
+struct store_word words_next(const uint8_t *words, size_t *offset);
+
+/* A word that is itself made of words: those that are added in between. */
+size_t words_begin(struct buffer *words);
+void words_end(struct buffer *words, size_t begin);
