@@ -2,15 +2,20 @@
 # the table of commands.
 edit_dep = dependency('libedit', required: false) # optional: it edits typed lines
 cli_lib = static_library('cli', edit_dep.found() ? 'terminal/editor_libedit.c' : 'terminal/editor_plain.c',
-  'arguments.c', 'cluster/backup.c', 'bench/bench.c', 'cluster/check.c', 'cli.c', 'export/read_collection.c', 'terminal/columns.c', 'commands.c',
-  'net/connection.c', 'keys/keys.c', 'terminal/escape.c', 'export/export.c', 'cluster/compare.c', 'help/help.c', 'export/import.c',
-  'terminal/line_reader.c', 'repl.c', 'cluster/member.c', 'cluster/recover.c', 'net/admin_client.c', 'cluster/chown.c',
-  'export/pace.c', 'net/addresses.c', 'terminal/progress.c',
-  'bench/samples.c', 'net/resp_client.c', 'export/read_stream.c', 'cluster/user.c', 'keys/scan.c', 'keys/watch.c', 'export/word_list.c',
+  'arguments.c', 'cli.c', 'commands.c', 'repl.c',
+  'bench/bench.c', 'bench/samples.c',
+  'cluster/backup.c', 'cluster/check.c', 'cluster/chown.c', 'cluster/compare.c', 'cluster/member.c',
+  'cluster/recover.c', 'cluster/user.c',
+  'export/export.c', 'export/import.c', 'export/pace.c', 'export/read_collection.c', 'export/read_stream.c',
+  'export/word_list.c',
+  'help/help.c',
+  'keys/keys.c', 'keys/scan.c', 'keys/watch.c',
+  'net/addresses.c', 'net/admin_client.c', 'net/connection.c', 'net/resp_client.c',
   'secure/authority.c', 'secure/closing.c', 'secure/folder.c', 'secure/make.c', 'secure/names.c',
   'secure/status.c', 'secure/steps.c',
-  'status/ask.c', 'status/cluster.c', 'status/facts.c', 'status/judge.c', 'status/links.c',
-  'status/screen.c', 'status/status.c', 'status/status_json.c', 'status/survey.c', 'status/top.c',
+  'status/ask.c', 'status/cluster.c', 'status/facts.c', 'status/judge.c', 'status/links.c', 'status/screen.c',
+  'status/status.c', 'status/status_json.c', 'status/survey.c', 'status/top.c',
+  'terminal/columns.c', 'terminal/escape.c', 'terminal/line_reader.c', 'terminal/progress.c',
   c_args: '-D_GNU_SOURCE', # mkostemps(), realpath()
   include_directories: root_inc, dependencies: edit_dep)
 cli_libs = [cli_lib] + node_libs + [tls_engine_lib, os_lib]

@@ -235,7 +235,7 @@ class Shape(unittest.TestCase):
     def test_files_in_the_map_of_the_store_are_there(self):
         told = [code for code in codes(section("ARCHITECTURE.md", "The store: `kv/`")) if code.endswith(".c")]
         self.assertGreater(len(told), 40)
-        self.assertEqual([name for name in told if not (ROOT / "kv" / name).exists()], [])
+        self.assertEqual([name for name in told if not any((ROOT / "kv").rglob(name))], [])
 
     def test_pages_that_sources_name_are_there(self):
         sources = [ROOT / "dev", *(path for folder in ("cli", "kv", "monitoring", "raft", "server", "spawner", "tests")

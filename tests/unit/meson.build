@@ -203,7 +203,7 @@ test('spawner_process', python, suite: 'system', timeout: 120,
   args: [files('spawner_test.py'), spawner_exe], depends: spawner_exe)
 
 # Whichever this build does not use must compile too.
-static_library('cli_editor', '../../cli/editor_plain.c', include_directories: root_inc)
+static_library('cli_editor', '../../cli/terminal/editor_plain.c', include_directories: root_inc)
 static_library('tls_without', '../../server/tls/without.c', include_directories: root_inc)
 
 test('cli_pages', python, suite: 'unit',

@@ -1,6 +1,8 @@
 node_requests_lib = static_library('node_requests',
-  'numsub.c', 'blocking/blocked_keys.c', 'backup.c', 'changes.c', 'forward/step_down.c', 'reads/expired_keys.c', 'forward/sender.c', 'freeze.c', 'group_commit.c', 'scripts/script_cache.c',
-  'forward/queue.c', 'large_write.c', 'scripts/long_script.c', 'pending_list.c', 'forward/in_doubt.c', 'blocking/xread.c', 'reads/read_index.c', 'ready.c', 'dispatch.c', 'scripts/redis_call.c', 'scripts/eval.c',
-  'forward/receiver.c', 'acl.c', 'pending.c',
-  'blocking/blocked_clients.c', 'blocking/leader_queue.c',
+  'acl.c', 'backup.c', 'changes.c', 'dispatch.c', 'freeze.c', 'group_commit.c', 'large_write.c', 'numsub.c',
+  'pending.c', 'pending_list.c', 'ready.c',
+  'blocking/blocked_clients.c', 'blocking/blocked_keys.c', 'blocking/leader_queue.c', 'blocking/xread.c',
+  'forward/in_doubt.c', 'forward/queue.c', 'forward/receiver.c', 'forward/sender.c', 'forward/step_down.c',
+  'reads/expired_keys.c', 'reads/read_index.c',
+  'scripts/eval.c', 'scripts/long_script.c', 'scripts/redis_call.c', 'scripts/script_cache.c',
   include_directories: root_inc)
