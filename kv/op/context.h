@@ -27,7 +27,7 @@ typedef void job_read(const struct kv *kv, const struct job *job);
 struct estimate {
     const struct kv *kv;
     const struct kv_call *call;
-    struct kv_pending pending;
+    struct kv_in_flight in_flight;
     struct kv_cost *cost;
     struct kv_argument key, second;
 };
@@ -43,7 +43,7 @@ typedef void job_cost(const struct estimate *estimate);
 /* How many bytes writes under way may add to what a key holds. */
 static inline uint64_t cost_unknown(const struct estimate *estimate)
 {
-    return estimate->pending.grown + estimate->pending.collection;
+    return estimate->in_flight.grown + estimate->in_flight.collection;
 }
 
 /* Whether the answer is refused if it has `more` bytes. Then there is no need to count on. */

@@ -60,9 +60,9 @@ static uint64_t size_now(const struct estimate *estimate, const struct kv_argume
 static uint64_t size_then(const struct estimate *estimate, const struct kv_argument *key)
 {
     uint64_t most = estimate->kv->store->value_size_max;
-    if (most > estimate->pending.longest && most > SMALL_VALUE)
+    if (most > estimate->in_flight.longest && most > SMALL_VALUE)
         most = size_now(estimate, key);
-    return larger(most, estimate->pending.longest);
+    return larger(most, estimate->in_flight.longest);
 }
 
 static void leaves(const struct estimate *estimate, uint64_t size)
@@ -112,7 +112,7 @@ static void remakes(const struct estimate *estimate, uint64_t added, uint64_t si
 /* For a call that extends shorter values to `size` bytes. */
 static void stretches(const struct estimate *estimate, uint64_t size)
 {
-    uint64_t now = estimate->pending.takes ? 0 : size_now(estimate, &estimate->key);
+    uint64_t now = estimate->in_flight.takes ? 0 : size_now(estimate, &estimate->key);
     remakes(estimate, size > now ? size - now : 0, size);
 }
 
@@ -153,7 +153,7 @@ static bool may_add_expiry(const struct estimate *estimate)
 
     if (estimate->call->numbers[0] <= 0)
         return false;
-    return !estimate->pending.is_exact ||
+    return !estimate->in_flight.is_exact ||
            (job_find(estimate->kv, &estimate->key, &found) && found.item.expires_ms == 0);
 }
 
@@ -203,10 +203,10 @@ uint64_t kv_cost_of_copies(uint64_t sources, uint64_t weight)
  * beyond what they hold now. */
 static uint64_t copies(const struct estimate *estimate, uint32_t count)
 {
-    const struct kv_pending *pending = &estimate->pending;
+    const struct kv_in_flight *in_flight = &estimate->in_flight;
 
     estimate->cost->sources = count;
-    return kv_cost_of_copies(count, pending->collection + pending->added);
+    return kv_cost_of_copies(count, in_flight->collection + in_flight->added);
 }
 
 /* For a call that gives the value of the first key another key. Returns its item. */
@@ -395,7 +395,7 @@ static struct measured measure(const struct estimate *estimate, const struct kv_
 /* Whether no write under way moves elements to other places. */
 static bool places_stay(const struct estimate *estimate)
 {
-    return estimate->pending.longest == 0;
+    return estimate->in_flight.longest == 0;
 }
 
 static uint64_t size_at(const struct opened *opened, struct range range)
@@ -412,14 +412,14 @@ static uint64_t told_at(const struct opened *opened, struct range range)
 /* The longest element that any collection may have when the call is carried out. */
 static uint64_t longest_of_all(const struct estimate *estimate)
 {
-    return larger(estimate->kv->store->element_size_max, estimate->pending.element);
+    return larger(estimate->kv->store->element_size_max, estimate->in_flight.element);
 }
 
 /* The size of `count` different elements, whichever they are by then. */
 static uint64_t size_of_any(const struct estimate *estimate, const struct measured *now,
                             uint64_t count)
 {
-    const bool may_be_other = estimate->pending.takes || estimate->pending.collection > 0;
+    const bool may_be_other = estimate->in_flight.takes || estimate->in_flight.collection > 0;
     const uint64_t longest = may_be_other ? longest_of_all(estimate) : now->longest;
 
     count = smaller(count, UINT32_MAX);
@@ -430,8 +430,8 @@ static uint64_t size_of_any(const struct estimate *estimate, const struct measur
 /* What writes under way may add to an answer with all elements of a key. */
 static uint64_t told_unknown(const struct estimate *estimate)
 {
-    return estimate->pending.grown +
-           estimate->pending.collection * (ELEMENT_TOLD / JOB_WEIGHT_BYTES);
+    return estimate->in_flight.grown +
+           estimate->in_flight.collection * (ELEMENT_TOLD / JOB_WEIGHT_BYTES);
 }
 
 static uint64_t told_by_any(const struct estimate *estimate, const struct measured *now,
@@ -560,8 +560,8 @@ void cost_remove(const struct estimate *estimate)
 
 void cost_get_values(const struct estimate *estimate)
 {
-    const uint64_t copied = smaller(estimate->pending.longest, COLLECTION_PACKED_MAX);
-    const uint64_t added = larger(estimate->pending.element, copied);
+    const uint64_t copied = smaller(estimate->in_flight.longest, COLLECTION_PACKED_MAX);
+    const uint64_t added = larger(estimate->in_flight.element, copied);
     uint64_t most = estimate->kv->store->element_size_max;
     size_t at = kv_argument_size(estimate->key.size);
     struct element found = { 0 };
@@ -654,7 +654,7 @@ static uint64_t range_max(const struct kv_call *call, uint64_t count)
  * gets between two scores only by a write that names it: twice its growth covers the answer. */
 static uint64_t told_by_range(const struct estimate *estimate, const struct kv_argument *key)
 {
-    const uint64_t grown = estimate->pending.grown;
+    const uint64_t grown = estimate->in_flight.grown;
     struct kv_call call = *estimate->call;
     const struct job job = { .call = &call };
     struct opened opened;
@@ -749,7 +749,7 @@ static void builds(const struct estimate *estimate, const struct measured *membe
                             estimate->key.size + ITEM_BYTES + copies(estimate, sources) +
                             (uint64_t)estimate->call->count * JOB_SOURCE_BYTES;
     if (!estimate->kv->store->limits.is_level_5) { /* nothing bounds its work later */
-        const uint64_t unknown = estimate->pending.collection + estimate->pending.added;
+        const uint64_t unknown = estimate->in_flight.collection + estimate->in_flight.added;
         estimate->cost->work +=
             work_times(estimate->call->count, unknown * (WORK_MEMBER / JOB_WEIGHT_BYTES));
     }
@@ -782,7 +782,7 @@ void cost_store_range(const struct estimate *estimate)
 /* A scan ends with the element with which it has found enough. */
 void cost_scan_elements(const struct estimate *estimate)
 {
-    const uint64_t all = measure(estimate, &estimate->key).told + estimate->pending.grown;
+    const uint64_t all = measure(estimate, &estimate->key).told + estimate->in_flight.grown;
     const uint64_t longest = longest_of_all(estimate);
     const uint64_t told =
         smaller(all, SCAN_BYTES_MAX + longest + UINT64_C(2) * JOB_ANSWER_BYTES * SCAN_KEYS_MAX);
@@ -872,7 +872,7 @@ uint64_t cost_of_answer(const struct kv *kv, const struct job *job)
     struct kv_cost cost = { .told = told_at_a_glance(kv->store, job) };
 
     if (cost.told >= told_room(kv->store))
-        kv_call_cost(kv, job->call, &(struct kv_pending){ .is_exact = true }, &cost);
+        kv_call_cost(kv, job->call, &(struct kv_in_flight){ .is_exact = true }, &cost);
     return cost.told;
 }
 
@@ -911,16 +911,16 @@ void cost_together(const struct estimate *estimate)
     while (!cost_is_too_long(estimate, 0) && job_together_next(estimate->call, &offset, &inner)) {
         if (++count % STEP_CALLS == 0)
             memory_steps(&estimate->kv->items.pages->memory, STEP_CALLS);
-        const struct kv_pending pending = {
-            .longest = (uint32_t)larger(estimate->pending.longest, cost->longest),
-            .takes = estimate->pending.takes || cost->takes,
-            .grown = estimate->pending.grown + cost->grown,
-            .given = estimate->pending.given + cost->given,
-            .element = (uint32_t)larger(estimate->pending.element, cost->element),
-            .added = estimate->pending.added + cost->added,
-            .collection = estimate->pending.collection + cost->collection,
+        const struct kv_in_flight in_flight = {
+            .longest = (uint32_t)larger(estimate->in_flight.longest, cost->longest),
+            .takes = estimate->in_flight.takes || cost->takes,
+            .grown = estimate->in_flight.grown + cost->grown,
+            .given = estimate->in_flight.given + cost->given,
+            .element = (uint32_t)larger(estimate->in_flight.element, cost->element),
+            .added = estimate->in_flight.added + cost->added,
+            .collection = estimate->in_flight.collection + cost->collection,
         };
-        kv_call_cost(estimate->kv, &inner, &pending, &one);
+        kv_call_cost(estimate->kv, &inner, &in_flight, &one);
         kv_cost_add(cost, &inner, &one);
     }
     tells(estimate, 0);

@@ -890,13 +890,13 @@ void kv_ask(const struct kv *kv, const struct kv_call *call, uint64_t clock_ms,
         opcode->answer(database, &job);
 }
 
-void kv_call_cost(const struct kv *kv, const struct kv_call *call, const struct kv_pending *pending,
-                  struct kv_cost *cost)
+void kv_call_cost(const struct kv *kv, const struct kv_call *call,
+                  const struct kv_in_flight *in_flight, struct kv_cost *cost)
 {
     struct estimate estimate = {
         .kv = kv_database(kv, call->database),
         .call = call,
-        .pending = pending != NULL ? *pending : (struct kv_pending){ 0 },
+        .in_flight = in_flight != NULL ? *in_flight : (struct kv_in_flight){ 0 },
         .cost = cost,
     };
     size_t offset = 0;

@@ -651,7 +651,7 @@ bool kv_call_meets_ended(const struct kv *kv, const struct kv_call *call, uint64
 
 /* What writes under way may leave: their longest value, by how many bytes the store grows, and
  * whether values may have other keys by then. */
-struct kv_pending {
+struct kv_in_flight {
     uint32_t longest;
     bool takes;
     uint64_t grown;
@@ -682,8 +682,8 @@ struct kv_cost {
     bool uses_reserve;
     bool takes; /* it takes values from their keys, and keeps them */
 };
-void kv_call_cost(const struct kv *kv, const struct kv_call *call, const struct kv_pending *pending,
-                  struct kv_cost *cost);
+void kv_call_cost(const struct kv *kv, const struct kv_call *call,
+                  const struct kv_in_flight *in_flight, struct kv_cost *cost);
 /* By how much calls with so many `sources` may grow the store because of writes before them, whose
  * `collection` and `added` sum up to `weight`. */
 uint64_t kv_cost_of_copies(uint64_t sources, uint64_t weight);

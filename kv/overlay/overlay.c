@@ -161,7 +161,7 @@ void kv_draft_cost(struct kv_draft *draft, const struct kv_call *call, struct kv
     if (is_about_all(call))
         *cost = (struct kv_cost){ 0 };
     else
-        kv_call_cost(draft->own, call, &(struct kv_pending){ .is_exact = true }, cost);
+        kv_call_cost(draft->own, call, &(struct kv_in_flight){ .is_exact = true }, cost);
 }
 
 uint64_t kv_draft_work(const struct kv_draft *draft)

@@ -371,10 +371,10 @@ uint64_t cost_search(const struct estimate *estimate)
     struct opened list;
 
     job_open_key(estimate->kv, &(struct job){ .call = call }, &estimate->key, &list);
-    const uint64_t all = collection_count(&list.elements) + estimate->pending.grown;
+    const uint64_t all = collection_count(&list.elements) + estimate->in_flight.grown;
     const uint64_t count = search_max(call) < all ? search_max(call) : all;
     const uint64_t some = work_times(count, collection_longest(&list.elements) + ELEMENT_LENGTH);
-    uint64_t length = length_of(&list.elements) + estimate->pending.collection;
+    uint64_t length = length_of(&list.elements) + estimate->in_flight.collection;
 
     if (call->opcode == KV_CALL_LPOS && some < length)
         length = some;

@@ -605,10 +605,10 @@ void stream_tells(const struct estimate *estimate, uint64_t told)
 void stream_tells_entries(const struct estimate *estimate, const struct stream *stream,
                           struct range wanted)
 {
-    const uint32_t first = estimate->pending.longest > 0 ? stream_first(stream) : 0;
+    const uint32_t first = estimate->in_flight.longest > 0 ? stream_first(stream) : 0;
     const struct range all = { first, collection_count(&stream->opened.elements) - first };
     const bool may_move =
-        estimate->pending.longest > 0 && stream_bytes(stream, all) <= SURELY_SHORT;
+        estimate->in_flight.longest > 0 && stream_bytes(stream, all) <= SURELY_SHORT;
 
     stream_tells(estimate, told_by(estimate, stream, may_move ? all : wanted));
 }

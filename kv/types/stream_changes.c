@@ -135,7 +135,7 @@ uint64_t changes_told(const struct estimate *estimate, const struct kv_argument 
 {
     struct news news;
 
-    if (estimate->pending.grown > 0) /* by changes that are still to come */
+    if (estimate->in_flight.grown > 0) /* by changes that are still to come */
         return TOLD_MAX + CHANGE_TOLD + KV_KEY_SIZE_MAX;
     return find_news(estimate->kv, after, estimate->call->numbers[0], &news) ? news.told : 0;
 }

@@ -438,7 +438,7 @@ void cost_get_pending(const struct estimate *estimate)
         count = part_of(&stream, is_summary ? STREAM_CONSUMER : STREAM_PENDING, group.number).size;
     if (estimate->call->numbers[1] > 0) /* it looks at all to find such as are idle */
         estimate->cost->work = count * WORK_LOOK;
-    if (estimate->pending.longest > 0) /* writes under way may make entries pending */
+    if (estimate->in_flight.longest > 0) /* writes under way may make entries pending */
         count += is_summary ? CONSUMERS_SOON : stream_entries(&stream);
     if (!is_summary && count > (uint64_t)estimate->call->numbers[0])
         count = (uint64_t)estimate->call->numbers[0];

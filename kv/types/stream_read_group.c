@@ -432,12 +432,12 @@ static void cost_news(const struct estimate *estimate, const struct job *job,
     const struct stream *stream = &reading->stream;
     const uint32_t end = collection_count(&stream->opened.elements);
     const uint32_t from = has_group ? end - reading->news : stream_first(stream);
-    const bool may_read = has_group || estimate->pending.longest > 0;
+    const bool may_read = has_group || estimate->in_flight.longest > 0;
     const uint64_t most = job->call->numbers[0] > 0 ? (uint64_t)job->call->numbers[0] : NEWS_MAX;
     uint64_t count = may_read ? given(job, stream, from, end - from) : 0;
 
     stream_tells_entries(estimate, stream, (struct range){ from, count });
-    count += estimate->pending.collection / JOB_WEIGHT_BYTES;
+    count += estimate->in_flight.collection / JOB_WEIGHT_BYTES;
     count = count < most ? count : most;
     gives(estimate, count);
     if (!job_has(job, KV_NO_PENDING))
@@ -462,11 +462,12 @@ static void cost_again(const struct estimate *estimate, const struct job *job,
         count = at_most(job, owned.from + owned.size - from);
         told = told_by_pending(stream, from, count, count);
     }
-    if (estimate->pending.given > 0) {
+    if (estimate->in_flight.given > 0) {
         const uint64_t end = collection_count(&stream->opened.elements);
         const uint64_t left = end - stream_up_to_id(stream, &after);
         const uint64_t news = has_group ? group_news(stream, &reading->group) : left;
-        more.size = at_most(job, estimate->pending.given < left ? estimate->pending.given : left);
+        more.size =
+            at_most(job, estimate->in_flight.given < left ? estimate->in_flight.given : left);
         more.from = end - (news < more.size ? more.size : news < left ? news : left);
     }
     stream_tells_entries(estimate, stream, more);
@@ -503,7 +504,7 @@ static void cost_claim_idle(const struct estimate *estimate, const struct stream
     uint64_t claimed = 0;
     struct group group;
 
-    if (estimate->pending.longest > 0) {
+    if (estimate->in_flight.longest > 0) {
         const uint32_t from = stream_before_id(stream, &first);
         const uint64_t left = collection_count(&stream->opened.elements) - from;
         claimed = most < left ? most : left;

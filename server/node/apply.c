@@ -116,7 +116,7 @@ static void apply_genesis(struct node *node, const struct entry *entry)
 }
 
 /* The members have been in force since the entry was appended; now they are final. */
-static void apply_members(struct node *node, const struct entry *entry, struct op_list *ops)
+static void apply_members(struct node *node, const struct entry *entry, struct pending_list *ops)
 {
     struct members members;
 
@@ -143,7 +143,7 @@ static void apply_level(struct node *node, const struct entry *entry)
 }
 
 /* Answers the reads in `ops` from `next` up to the next write. Returns its position. */
-static size_t answer_batched_reads(struct node *node, struct op_list *ops, size_t next)
+static size_t answer_batched_reads(struct node *node, struct pending_list *ops, size_t next)
 {
     while (next < ops->count && !ops->ops[next].is_write)
         node_answer_read(node, ops, &ops->ops[next++]);
@@ -173,21 +173,21 @@ static uint32_t next_commands(const struct node *node, const uint8_t *bytes, siz
 
 /* `op`: the operation in `ops` that waits for this command; NULL: none does. */
 static void apply_command(struct node *node, const struct kv_command *command,
-                          const struct op_list *ops, const struct op *op)
+                          const struct pending_list *ops, const struct pending_request *pending)
 {
     struct kv_listener listener;
 
-    bool has_client = op != NULL && op->client != NULL;
+    bool has_client = pending != NULL && pending->client != NULL;
 
-    if (!has_client || op->type == REQUEST_SCRIPT) {
+    if (!has_client || pending->type == REQUEST_SCRIPT) {
         kv_apply(node->kv, command, NULL);
         if (has_client)
-            node_answer_script(node, ops, op);
+            node_answer_script(node, ops, pending);
         return;
     }
-    listener = client_listener(op->client);
-    kv_apply(node->kv, command, op->noreply ? NULL : &listener);
-    node_complete_streamed(node, op);
+    listener = client_listener(pending->client);
+    kv_apply(node->kv, command, pending->noreply ? NULL : &listener);
+    node_complete_streamed(node, pending);
 }
 
 static void note_long(struct node *node, const struct kv_command *command, uint64_t begun_ns)
@@ -200,7 +200,7 @@ static void note_long(struct node *node, const struct kv_command *command, uint6
 }
 
 /* `ops`: the operations that wait for these commands; empty on a node that did not propose them. */
-static void apply_commands(struct node *node, const struct entry *entry, struct op_list *ops)
+static void apply_commands(struct node *node, const struct entry *entry, struct pending_list *ops)
 {
     const uint8_t *bytes = entry->payload;
     size_t left = entry->size - ENTRY_HEADER_SIZE;
@@ -223,12 +223,12 @@ static void apply_commands(struct node *node, const struct entry *entry, struct 
         for (uint32_t i = 0; i < count; i++, place++) {
             next = answer_batched_reads(node, ops, next);
             assert(!is_ours || next < ops->count);
-            const struct op *op = is_ours ? &ops->ops[next++] : NULL;
+            const struct pending_request *pending = is_ours ? &ops->ops[next++] : NULL;
             const uint64_t looked_ns = node->breath.looked_ns;
             steps_add(&node->steps);
             if (!node_apply_wait(node, &commands[i]) &&
                 (is_ours || !node_apply_forwarded(node, pos, place, &commands[i])))
-                apply_command(node, &commands[i], ops, op);
+                apply_command(node, &commands[i], ops, pending);
             if (node->breath.looked_ns != looked_ns)
                 note_long(node, &commands[i], looked_ns);
             node_refresh_users(node);
@@ -254,9 +254,9 @@ static void tell_changes(struct node *node)
 
 static void apply_entry(struct node *node, const struct entry *entry)
 {
-    struct op_list none = { 0 };
-    struct op_list *waiting = node_waiting_for(node, entry->index);
-    struct op_list *ops = waiting != NULL ? waiting : &none;
+    struct pending_list none = { 0 };
+    struct pending_list *waiting = node_waiting_for(node, entry->index);
+    struct pending_list *ops = waiting != NULL ? waiting : &none;
 
     if (entry->kind != ENTRY_GENESIS && node->kv == NULL) {
         fail_to_apply(node, entry, "the log does not begin with a genesis entry");

@@ -15,7 +15,7 @@ static struct kv_cost run_after(const struct said *first, const struct said *sai
         call = make(first);
         kv_call_cost(kv, &call, NULL, &cost);
     }
-    const struct kv_pending pending = {
+    const struct kv_in_flight pending = {
         .longest = cost.longest,
         .grown = cost.grown,
         .given = cost.given,
@@ -190,7 +190,7 @@ START_TEST(a_copy_is_charged_for_what_comes_to_its_key)
     kv_call_cost(kv, &call, NULL, &before);
     call = make(&copying[_i % LENGTH_OF(copying)]);
     kv_call_cost(kv, &call,
-                 &(struct kv_pending){ .added = before.added, .collection = before.collection },
+                 &(struct kv_in_flight){ .added = before.added, .collection = before.collection },
                  &cost);
     (void)run(first);
     call = make(&copying[_i % LENGTH_OF(copying)]);
@@ -216,7 +216,7 @@ static struct kv_cost exact_cost(const struct said *said)
     const struct kv_call call = make(said);
     struct kv_cost cost;
 
-    kv_call_cost(kv, &call, &(struct kv_pending){ .is_exact = true }, &cost);
+    kv_call_cost(kv, &call, &(struct kv_in_flight){ .is_exact = true }, &cost);
     return cost;
 }
 
@@ -328,7 +328,7 @@ START_TEST(a_group_that_is_set_back_has_entries_to_give)
 
     fill_stream();
     RUN(XGROUP, "x g ''", { KV_GROUP_SET_ID });
-    const struct kv_pending pending = {
+    const struct kv_in_flight pending = {
         .collection = exact_cost(SAID(XGROUP, "x g @0", { KV_GROUP_SET_ID })).collection
     };
     const struct kv_call call = make(SAID(XREADGROUP, "x '' g me", { 5000 }));

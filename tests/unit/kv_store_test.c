@@ -454,7 +454,7 @@ START_TEST(a_value_that_may_have_gone_is_counted_anew)
     kv_call_cost(kv, &last_bit, NULL, &cost);
     ck_assert_uint_lt(cost.grown, SIZE);
     kv_call_cost(kv, &rename, NULL, &cost);
-    const struct kv_pending pending = { cost.longest, cost.takes, .grown = cost.grown };
+    const struct kv_in_flight pending = { cost.longest, cost.takes, .grown = cost.grown };
     kv_call_cost(kv, &last_bit, &pending, &cost);
     ck_assert_uint_ge(cost.grown, SIZE);
     kv_free(kv);

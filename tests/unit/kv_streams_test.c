@@ -315,7 +315,7 @@ START_TEST(a_part_of_a_stream_costs_no_more_than_that)
          (int64_t[]){ 4000, 0 });
     for (size_t i = 0; i < 2 * sizeof(parts) / sizeof(parts[0]); i++) {
         const struct part *part = &parts[i / 2];
-        const struct kv_pending pending = { .longest = i % 2 * sizeof value };
+        const struct kv_in_flight pending = { .longest = i % 2 * sizeof value };
         made = make(part->opcode, part->arguments, part->count, part->numbers);
         kv_call_cost(kv, &made, &pending, &cost);
         ck_assert_msg(cost.told <= part->told_max && cost.work <= part->work_max,
@@ -328,7 +328,7 @@ END_TEST
 /* Or the readers of a queue would not fit the batch that has their jobs. */
 START_TEST(entries_under_way_are_no_work_for_each_reader)
 {
-    const struct kv_pending pending = { .longest = 704, .grown = 1000000, .element = 800 };
+    const struct kv_in_flight pending = { .longest = 704, .grown = 1000000, .element = 800 };
     const struct kv_argument arguments[] = { BYTES("jobs"), BYTES(""), BYTES("workers"),
                                              BYTES("me") };
     struct counting counting = { .fill = 0xa5 };

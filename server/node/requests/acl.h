@@ -18,7 +18,7 @@ struct client;
 struct entry;
 struct kv;
 struct node;
-struct op;
+struct pending_request;
 struct request;
 struct rights;
 

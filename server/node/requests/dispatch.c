@@ -202,11 +202,11 @@ static struct kv_cost cost_of(const struct node *node, const struct client *clie
     struct kv_cost cost = request->cost;
 
     if (cost.told == 0) {
-        const struct kv_pending pending = node_pending_of(node, client);
+        const struct kv_in_flight in_flight = node_in_flight_of(node, client);
         if (request->is_frozen)
             kv_call_cost(kv_frozen_store(client_frozen(client)), &request->call, NULL, &cost);
         else
-            kv_call_cost(node->kv, &request->call, &pending, &cost);
+            kv_call_cost(node->kv, &request->call, &in_flight, &cost);
     }
     return cost;
 }
@@ -226,8 +226,8 @@ static struct kv_cost cost_of_command(const struct node *node, const struct clie
         };
     if (node->waiting.collection == 0 && !kv_call_copies(command->call))
         return cost_of(node, client, request);
-    const struct kv_pending pending = node_pending(node);
-    kv_call_cost(node->kv, command->call, &pending, &cost);
+    const struct kv_in_flight in_flight = node_in_flight(node);
+    kv_call_cost(node->kv, command->call, &in_flight, &cost);
     return cost;
 }
 
@@ -314,7 +314,7 @@ static bool waits_for_others(const struct node *node, const struct kv_command *c
     struct kv_cost exact = *cost;
 
     if (command->type == KV_CALL)
-        kv_call_cost(node->kv, command->call, &(struct kv_pending){ .is_exact = true }, &exact);
+        kv_call_cost(node->kv, command->call, &(struct kv_in_flight){ .is_exact = true }, &exact);
     if (is_alone)
         *cost = exact;
     return !is_alone && !node->commits.are_stalled && why_too_much(node, &exact) == NULL &&
@@ -377,14 +377,14 @@ static enum client_verdict take_command(struct node *node, struct client *client
 
 bool node_log_own(struct node *node, const struct kv_command *command, const char **no_space)
 {
-    const struct kv_pending pending = node_pending(node);
+    const struct kv_in_flight in_flight = node_in_flight(node);
     const struct kv_cost no_cost = { 0 };
     const enum kv_opcode opcode = command->call->opcode;
     enum reply_error error;
     struct kv_cost cost;
 
     *no_space = NULL;
-    kv_call_cost(node->kv, command->call, &pending, &cost);
+    kv_call_cost(node->kv, command->call, &in_flight, &cost);
     if (node->raft.role != RAFT_LEADER || node->raft.transfer_to != RAFT_NODE_NONE ||
         node_has_long_script(node) || !node_takes_calls(node) || node_awaits_room(node) ||
         node_large_is_next(node) || !fits_batch(node, command, &cost))
@@ -593,11 +593,11 @@ uint64_t node_answer_max(const struct node *node)
 
 static bool is_too_much(const struct node *node, const struct kv_call *call)
 {
-    struct kv_pending pending = node_pending(node);
+    struct kv_in_flight in_flight = node_in_flight(node);
     struct kv_cost cost;
 
-    pending.collection = 0; /* a wait is served when its key has been written */
-    kv_call_cost(node->kv, call, &pending, &cost);
+    in_flight.collection = 0; /* a wait is served when its key has been written */
+    kv_call_cost(node->kv, call, &in_flight, &cost);
     return why_too_much(node, &cost) != NULL || cost.work > KV_WORK_MAX / 2;
 }
 

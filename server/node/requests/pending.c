@@ -27,17 +27,18 @@
 #define BATCH_BYTES_MIN (64u << 10)
 #define BATCH_BYTES_KEPT (4u << 20) /* a larger batch goes to the log without a copy */
 
-static void complete(struct node *node, const struct op *op, const struct reply *reply)
+static void complete(struct node *node, const struct pending_request *pending,
+                     const struct reply *reply)
 {
     assert(node->waiting.count > 0);
     node->waiting.count--;
-    if (!client_is_stream(op->client)) /* the node that forwards it counts it */
-        node_time_request(node, op->kind, op->asked_ns);
-    client_complete(op->client, op->noreply, reply);
+    if (!client_is_stream(pending->client)) /* the node that forwards it counts it */
+        node_time_request(node, pending->kind, pending->asked_ns);
+    client_complete(pending->client, pending->noreply, reply);
 }
 
 /* At most one operation waits for a change of the members. */
-void node_reply_to_change(struct node *node, const struct op_list *ops, uint64_t index)
+void node_reply_to_change(struct node *node, const struct pending_list *ops, uint64_t index)
 {
     struct reply reply = { .type = REPLY_STORED, .version = index };
 
@@ -46,9 +47,9 @@ void node_reply_to_change(struct node *node, const struct op_list *ops, uint64_t
         complete(node, &ops->ops[0], &reply);
 }
 
-void node_complete_streamed(struct node *node, const struct op *op)
+void node_complete_streamed(struct node *node, const struct pending_request *pending)
 {
-    complete(node, op, NULL);
+    complete(node, pending, NULL);
 }
 
 void node_tell_index(const struct node *node, struct client *client, uint64_t index)
@@ -63,24 +64,25 @@ void node_tell_index(const struct node *node, struct client *client, uint64_t in
 
 /* `key`: the place of the call's first key in the store, if known. Returns false if the client waits
  * from now on. */
-static bool answer_call(struct node *node, const struct op_list *list, const struct op *op,
-                        const struct kv_key *key)
+static bool answer_call(struct node *node, const struct pending_list *list,
+                        const struct pending_request *pending, const struct kv_key *key)
 {
-    struct kv_listener listener = client_listener(op->client);
+    struct kv_listener listener = client_listener(pending->client);
     struct kv_call call;
 
-    kv_call_read(op_list_asked(list, op), op->asked_size, &call);
+    kv_call_read(pending_list_asked(list, pending), pending->asked_size, &call);
     call.slot = key->slot;
     call.key_hash = key->hash;
-    if (call.opcode != KV_CALL_SAY && !node_has_rights(node, op->rights)) {
+    if (call.opcode != KV_CALL_SAY && !node_has_rights(node, pending->rights)) {
         node_tell_lost_rights(&listener);
         return true;
     }
     const uint64_t clock_ms = log_clock_ms(&node->clock, node->now_ns);
     if (node_may_wait(&call))
-        return node_ask_or_wait(node, op, &call, clock_ms);
-    const struct kv_listener *to = op->noreply ? NULL : &listener;
-    if (op->is_for_this_node && !node_freeze_if_asked(node, op->client, &call, clock_ms, to))
+        return node_ask_or_wait(node, pending, &call, clock_ms);
+    const struct kv_listener *to = pending->noreply ? NULL : &listener;
+    if (pending->is_for_this_node &&
+        !node_freeze_if_asked(node, pending->client, &call, clock_ms, to))
         return true;
     const uint64_t looked_ns = node->breath.looked_ns;
     steps_add(&node->steps);
@@ -90,43 +92,44 @@ static bool answer_call(struct node *node, const struct op_list *list, const str
     return true;
 }
 
-static void answer_read(struct node *node, const struct op_list *list, const struct op *op,
-                        const struct kv_key *key)
+static void answer_read(struct node *node, const struct pending_list *list,
+                        const struct pending_request *pending, const struct kv_key *key)
 {
-    if (op->type == REQUEST_SCRIPT) {
-        node_answer_script(node, list, op);
+    if (pending->type == REQUEST_SCRIPT) {
+        node_answer_script(node, list, pending);
         return;
     }
     node->counters.reads++;
-    if (op->type != REQUEST_CALL)
-        node_tell_index(node, op->client, node->applied_index);
-    else if (!answer_call(node, list, op, key)) {
+    if (pending->type != REQUEST_CALL)
+        node_tell_index(node, pending->client, node->applied_index);
+    else if (!answer_call(node, list, pending, key)) {
         node->waiting.count--;
         return;
     }
-    node_complete_streamed(node, op);
+    node_complete_streamed(node, pending);
 }
 
-void node_answer_read(struct node *node, const struct op_list *list, const struct op *op)
+void node_answer_read(struct node *node, const struct pending_list *list,
+                      const struct pending_request *pending)
 {
-    answer_read(node, list, op, &(struct kv_key){ 0 });
+    answer_read(node, list, pending, &(struct kv_key){ 0 });
 }
 
 /* Prefetches the keys of the next reads from `first` on, up to KV_PREFETCH_MAX. */
-static void look_ahead(const struct node *node, const struct op_list *list, size_t first,
+static void look_ahead(const struct node *node, const struct pending_list *list, size_t first,
                        struct kv_key *keys)
 {
     uint32_t count = 0;
 
     for (size_t i = first; i < list->count && count < KV_PREFETCH_MAX; i++)
         keys[count++] = list->ops[i].type == REQUEST_CALL
-                            ? kv_call_key(op_list_asked(list, &list->ops[i]))
+                            ? kv_call_key(pending_list_asked(list, &list->ops[i]))
                             : (struct kv_key){ 0 };
     kv_prefetch(node->kv, keys, count);
 }
 
 /* Operations that were moved to another list have no client here. */
-void node_answer_reads(struct node *node, struct op_list *list, struct op_list *ended)
+void node_answer_reads(struct node *node, struct pending_list *list, struct pending_list *ended)
 {
     const bool may_wait = list->count > 0 && node_may_meet_ended(node, ended);
     struct kv_key keys[KV_PREFETCH_MAX];
@@ -141,15 +144,16 @@ void node_answer_reads(struct node *node, struct op_list *list, struct op_list *
         else
             answer_read(node, list, &list->ops[i], &keys[i % KV_PREFETCH_MAX]);
     }
-    op_list_clear(list);
+    pending_list_clear(list);
 }
 
 /* -- What waits -------------------------------------------------------------------------------- */
 
-struct op node_make_op(struct node *node, struct client *client, const struct request *request)
+struct pending_request node_make_pending(struct node *node, struct client *client,
+                                         const struct request *request)
 {
     node->waiting.count++;
-    return (struct op){
+    return (struct pending_request){
         .sequence = node->waiting.sequence++,
         .asked_ns = node->now_ns,
         .kind = node_kind_of(request),
@@ -245,7 +249,7 @@ void node_wait_for_batch(struct node *node, struct client *client, const struct 
                          const struct kv_command *command, const struct kv_cost *cost)
 {
     struct node_waiting *waiting = &node->waiting;
-    struct op op = node_make_op(node, client, request);
+    struct pending_request pending = node_make_pending(node, client, request);
     size_t size = kv_command_size(command);
 
     node_group_add(node, client,
@@ -258,63 +262,64 @@ void node_wait_for_batch(struct node *node, struct client *client, const struct 
         node_reserve_batch(waiting, size);
         waiting->size += encode_command(command, waiting->bytes + waiting->size, &node->steps);
     }
-    op.is_write = true;
-    op_list_push(&waiting->ops, &op, NULL);
+    pending.is_write = true;
+    pending_list_push(&waiting->ops, &pending, NULL);
     client_set_mark(client, waiting->batch_last);
 }
 
 void node_add_own(struct node *node, const struct kv_command *command, const struct kv_cost *cost)
 {
     struct node_waiting *waiting = &node->waiting;
-    const struct op op = { .is_write = true, .type = REQUEST_WAIT };
+    const struct pending_request pending = { .is_write = true, .type = REQUEST_WAIT };
     size_t size = kv_command_size(command);
 
     node_group_add_taker(node);
     count_command(waiting, size, cost);
     node_reserve_batch(waiting, size);
     waiting->size += encode_command(command, waiting->bytes + waiting->size, &node->steps);
-    op_list_push(&waiting->ops, &op, NULL);
+    pending_list_push(&waiting->ops, &pending, NULL);
 }
 
-static struct op make_read(struct node *node, struct client *client, const struct request *request)
+static struct pending_request make_read(struct node *node, struct client *client,
+                                        const struct request *request)
 {
-    struct op op = node_make_op(node, client, request);
+    struct pending_request pending = node_make_pending(node, client, request);
 
     if (request->type == REQUEST_CALL)
-        op.asked_size = (uint32_t)kv_call_size(&request->call);
-    return op;
+        pending.asked_size = (uint32_t)kv_call_size(&request->call);
+    return pending;
 }
 
-static void push_read(struct node *node, struct op_list *list, const struct op *op,
-                      const struct request *request)
+static void push_read(struct node *node, struct pending_list *list,
+                      const struct pending_request *pending, const struct request *request)
 {
-    uint8_t *asked = op_list_add(list, op);
+    uint8_t *asked = pending_list_add(list, pending);
 
-    if (op->asked_size > 0)
+    if (pending->asked_size > 0)
         encode_call(&request->call, asked, &node->steps);
 }
 
-void node_push_read(struct node *node, struct op_list *list, struct client *client,
+void node_push_read(struct node *node, struct pending_list *list, struct client *client,
                     const struct request *request)
 {
-    struct op op = make_read(node, client, request);
+    struct pending_request pending = make_read(node, client, request);
 
-    push_read(node, list, &op, request);
+    push_read(node, list, &pending, request);
 }
 
-void node_refuse_read(struct node *node, const struct op *op, const char *why)
+void node_refuse_read(struct node *node, const struct pending_request *pending, const char *why)
 {
     const struct reply reply = { .type = REPLY_ERROR, .error = REPLY_UNAVAILABLE, .text = why };
 
     node->counters.unavailable++;
-    complete(node, op, &reply);
+    complete(node, pending, &reply);
 }
 
-void node_refuse_reads(struct node *node, struct op_list *list, const char *why)
+void node_refuse_reads(struct node *node, struct pending_list *list, const char *why)
 {
     for (size_t i = 0; i < list->count; i++)
         node_refuse_read(node, &list->ops[i], why);
-    op_list_clear(list);
+    pending_list_clear(list);
 }
 
 void node_wait_for_round(struct node *node, struct client *client, const struct request *request)
@@ -322,14 +327,15 @@ void node_wait_for_round(struct node *node, struct client *client, const struct 
     struct node_waiting *waiting = &node->waiting;
     uint64_t last_write = client_mark(client);
     bool rides = waiting->commands > 0 && last_write == waiting->batch_last;
-    struct op op = make_read(node, client, request);
+    struct pending_request pending = make_read(node, client, request);
 
-    op.after = awaited_batch(waiting, last_write);
-    push_read(node, rides ? &waiting->ops : &node_collecting_round(waiting)->ops, &op, request);
+    pending.after = awaited_batch(waiting, last_write);
+    push_read(node, rides ? &waiting->ops : &node_collecting_round(waiting)->ops, &pending,
+              request);
 }
 
 /* What all writes under way may leave: those that wait, and those in the log. */
-static struct kv_pending pending(const struct node *node)
+static struct kv_in_flight in_flight(const struct node *node)
 {
     const struct node_waiting *waiting = &node->waiting;
     const uint64_t last = node->raft.last_index;
@@ -337,7 +343,7 @@ static struct kv_pending pending(const struct node *node)
 
     if (last > node->applied_index)
         grown += storage_span(node->storage, node->applied_index + 1, last);
-    return (struct kv_pending){
+    return (struct kv_in_flight){
         .longest = waiting->value_size_max,
         .takes = waiting->takes_values,
         .grown = grown,
@@ -348,37 +354,37 @@ static struct kv_pending pending(const struct node *node)
     };
 }
 
-struct kv_pending node_pending_of(const struct node *node, const struct client *client)
+struct kv_in_flight node_in_flight_of(const struct node *node, const struct client *client)
 {
     const struct node_waiting *waiting = &node->waiting;
     uint64_t last_write = client_mark(client);
 
     if (last_write < waiting->batch_first || last_write > waiting->batch_last)
-        return (struct kv_pending){ 0 };
-    struct kv_pending likely = pending(node);
+        return (struct kv_in_flight){ 0 };
+    struct kv_in_flight likely = in_flight(node);
     likely.collection = 0;
     return likely;
 }
 
-struct kv_pending node_pending(const struct node *node)
+struct kv_in_flight node_in_flight(const struct node *node)
 {
     const struct node_waiting *waiting = &node->waiting;
 
     return waiting->batch_first != waiting->batch_last || waiting->commands > 0
-               ? pending(node)
-               : (struct kv_pending){ 0 };
+               ? in_flight(node)
+               : (struct kv_in_flight){ 0 };
 }
 
 void node_wait_for_entry(struct node *node, struct client *client, const struct request *request)
 {
     struct node_waiting *waiting = &node->waiting;
     struct node_batch *batch = &waiting->batches[waiting->batch_last % NODE_BATCHES_MAX];
-    struct op op = node_make_op(node, client, request);
+    struct pending_request pending = node_make_pending(node, client, request);
 
     assert(waiting->commands == 0);
     assert(batch->ops.count == 0);
-    op.is_write = true;
-    op_list_push(&batch->ops, &op, NULL);
+    pending.is_write = true;
+    pending_list_push(&batch->ops, &pending, NULL);
     batch->members = (struct group_members){ 0 };
     batch->grown = batch->work = batch->given = batch->added = 0;
     batch->index = node->raft.last_index;
@@ -419,7 +425,7 @@ void node_propose_batch(struct node *node)
     batch->index = node->raft.last_index + 1;
     batch->proposed_ns = node->now_ns;
     batch->ops = waiting->ops;
-    waiting->ops = op_spares_take(&waiting->spares);
+    waiting->ops = pending_spares_take(&waiting->spares);
     waiting->grown += kv_cost_of_copies(waiting->sources, waiting->overtaking);
     batch->grown = waiting->grown;
     batch->work = waiting->work;
@@ -493,7 +499,7 @@ void node_open_round(struct node *node)
     collecting->needed = 0;
     waiting->round_last++;
     assert(node_collecting_round(waiting)->ops.capacity == 0);
-    node_collecting_round(waiting)->ops = op_spares_take(&waiting->spares);
+    node_collecting_round(waiting)->ops = pending_spares_take(&waiting->spares);
     if (node->effects.released_count > 0) /* released at once: the only voter, or a lease */
         node_release_reads(node, &node->effects.released[node->effects.released_count - 1]);
 }
@@ -508,24 +514,24 @@ void node_answer_rounds(struct node *node)
         if (round->needed == 0 || round->needed > node->applied_index)
             return;
         node_answer_reads(node, &round->ops, &waiting->ended);
-        op_spares_give(&waiting->spares, &round->ops);
+        pending_spares_give(&waiting->spares, &round->ops);
         round->round = round->needed = 0;
         waiting->ticket_confirmed = ++waiting->round_first;
     }
 }
 
 /* Moves reads to a later batch if their connection has a write there. */
-static void move_after_writes(struct node *node, struct op_list *list, uint64_t needed)
+static void move_after_writes(struct node *node, struct pending_list *list, uint64_t needed)
 {
     struct node_waiting *waiting = &node->waiting;
 
     for (size_t i = 0; i < list->count; i++) {
-        struct op *op = &list->ops[i];
-        struct node_batch *batch = &waiting->batches[op->after % NODE_BATCHES_MAX];
-        if (awaited_batch(waiting, op->after) == 0 || batch->index <= needed)
+        struct pending_request *pending = &list->ops[i];
+        struct node_batch *batch = &waiting->batches[pending->after % NODE_BATCHES_MAX];
+        if (awaited_batch(waiting, pending->after) == 0 || batch->index <= needed)
             continue;
-        op_list_push(&batch->after, op, op_list_asked(list, op));
-        op->client = NULL;
+        pending_list_push(&batch->after, pending, pending_list_asked(list, pending));
+        pending->client = NULL;
     }
 }
 
@@ -548,21 +554,21 @@ void node_release_reads(struct node *node, const struct raft_released *released)
 /* -- When leadership is lost ------------------------------------------------------------------- */
 
 struct waiting_ops {
-    struct op *ops;
+    struct pending_request *ops;
     size_t count;
 };
 
-static void gather(struct waiting_ops *all, struct op_list *list)
+static void gather(struct waiting_ops *all, struct pending_list *list)
 {
     for (size_t i = 0; i < list->count; i++)
         if (list->ops[i].client != NULL)
             all->ops[all->count++] = list->ops[i];
-    op_list_clear(list);
+    pending_list_clear(list);
 }
 
 static int by_sequence(const void *left, const void *right)
 {
-    const struct op *a = left, *b = right;
+    const struct pending_request *a = left, *b = right;
     return (a->sequence > b->sequence) - (a->sequence < b->sequence);
 }
 
@@ -572,12 +578,12 @@ static void gather_all(struct node *node, struct waiting_ops *all)
 
     for (int i = 0; i < NODE_BATCHES_MAX; i++) {
         gather(all, &waiting->batches[i].ops);
-        op_spares_give(&waiting->spares, &waiting->batches[i].ops);
+        pending_spares_give(&waiting->spares, &waiting->batches[i].ops);
         gather(all, &waiting->batches[i].after);
     }
     for (int i = 0; i < NODE_ROUNDS_MAX; i++) {
         gather(all, &waiting->rounds[i].ops);
-        op_spares_give(&waiting->spares, &waiting->rounds[i].ops);
+        pending_spares_give(&waiting->spares, &waiting->rounds[i].ops);
         waiting->rounds[i].round = waiting->rounds[i].needed = 0;
     }
     gather(all, &waiting->ended);
@@ -632,7 +638,7 @@ void node_fail_waiting(struct node *node, const char *why)
     free(all.ops);
 }
 
-struct op_list *node_waiting_for(struct node *node, uint64_t index)
+struct pending_list *node_waiting_for(struct node *node, uint64_t index)
 {
     struct node_waiting *waiting = &node->waiting;
     struct node_batch *batch = &waiting->batches[waiting->batch_first % NODE_BATCHES_MAX];
@@ -647,7 +653,7 @@ void node_end_batch(struct node *node)
     struct node_batch *batch = &waiting->batches[waiting->batch_first % NODE_BATCHES_MAX];
 
     assert(waiting->grown_before >= batch->grown);
-    op_spares_give(&waiting->spares, &batch->ops);
+    pending_spares_give(&waiting->spares, &batch->ops);
     waiting->grown_before -= batch->grown;
     waiting->work_before -= batch->work;
     waiting->given_before -= batch->given;
@@ -667,14 +673,14 @@ void node_waiting_init(struct node_waiting *waiting)
 
 void node_waiting_release(struct node_waiting *waiting)
 {
-    op_list_release(&waiting->ops);
-    op_list_release(&waiting->ended);
-    op_spares_release(&waiting->spares);
+    pending_list_release(&waiting->ops);
+    pending_list_release(&waiting->ended);
+    pending_spares_release(&waiting->spares);
     for (int i = 0; i < NODE_BATCHES_MAX; i++) {
-        op_list_release(&waiting->batches[i].ops);
-        op_list_release(&waiting->batches[i].after);
+        pending_list_release(&waiting->batches[i].ops);
+        pending_list_release(&waiting->batches[i].after);
     }
     for (int i = 0; i < NODE_ROUNDS_MAX; i++)
-        op_list_release(&waiting->rounds[i].ops);
+        pending_list_release(&waiting->rounds[i].ops);
     shared_drop(waiting->shared);
 }

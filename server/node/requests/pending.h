@@ -28,13 +28,13 @@ struct node_batch {
     uint64_t grown;              /* bytes that it may add to the store, besides its commands' own */
     uint64_t work, given, added; /* see struct kv_cost */
     struct group_members members;
-    struct op_list ops, after;
+    struct pending_list ops, after;
 };
 
 struct node_round {
     uint64_t round;  /* Raft's number; 0: still collecting reads */
     uint64_t needed; /* answer when this index is applied; 0: not released yet */
-    struct op_list ops;
+    struct pending_list ops;
 };
 
 /* Operations that wait to be answered. */
@@ -52,22 +52,22 @@ struct node_waiting {
     /* Scripts come first in the entry, so what they bring to keys may be copied by commands that were
      * taken before: the weight of that, and the `sources` of those commands. */
     uint64_t overtaking, sources;
-    struct op_list ops;
-    struct op_spares spares; /* lists of ended batches and rounds, for new ones */
+    struct pending_list ops;
+    struct pending_spares spares; /* lists of ended batches and rounds, for new ones */
 
     /* A ring of batches by number. Numbers are never reused, so the mark of a connection never
      * refers to a later batch. The last batch is open: it has no index yet. */
     struct node_batch batches[NODE_BATCHES_MAX];
     uint64_t batch_first, batch_last;          /* begin at 1 */
     uint32_t value_size_max, element_size_max; /* the longest since the ring was empty */
-    bool takes_values;                         /* since then too: see struct kv_pending */
+    bool takes_values;                         /* since then too: see struct kv_in_flight */
     uint64_t grown_before, work_before, given_before, added_before; /* sums over all of them */
-    /* See struct kv_pending. It holds until the batch of this number has ended. */
+    /* See struct kv_in_flight. It holds until the batch of this number has ended. */
     uint64_t collection, collection_batch;
     struct node_round rounds[NODE_ROUNDS_MAX]; /* a ring; the last round still collects reads */
     uint64_t round_first, round_last;
     uint64_t ticket_last, ticket_confirmed; /* see node_confirm_leader() */
-    struct op_list ended; /* released reads that wait for a key to expire (expired_keys.h) */
+    struct pending_list ended; /* released reads that wait for a key to expire (expired_keys.h) */
 };
 
 void node_waiting_init(struct node_waiting *waiting);
@@ -82,10 +82,11 @@ void node_wait_for_batch(struct node *node, struct client *client, const struct 
                          const struct kv_command *command, const struct kv_cost *cost);
 /* The same for a command of the leader's own, which nobody waits for. */
 void node_add_own(struct node *node, const struct kv_command *command, const struct kv_cost *cost);
-/* Also used by scripts, which make their own part of the batch. node_make_op() makes a waiting
+/* Also used by scripts, which make their own part of the batch. node_make_pending() makes a waiting
  * operation. node_reserve_batch() makes room for commands of `size` bytes. node_count_command()
  * counts a script's command of `size` bytes. node_collecting_round() is the round that collects reads. */
-struct op node_make_op(struct node *node, struct client *client, const struct request *request);
+struct pending_request node_make_pending(struct node *node, struct client *client,
+                                         const struct request *request);
 void node_reserve_batch(struct node_waiting *waiting, size_t size);
 void node_count_command(struct node_waiting *waiting, size_t size, const struct kv_cost *cost);
 /* By how much the batch's other commands may grow the store more, if a script of this cost joins those
@@ -93,23 +94,23 @@ void node_count_command(struct node_waiting *waiting, size_t size, const struct 
 uint64_t node_overtaken_bytes(const struct node_waiting *waiting, const struct kv_cost *cost);
 struct node_round *node_collecting_round(struct node_waiting *waiting);
 /* Adds a read to a list. */
-void node_push_read(struct node *node, struct op_list *list, struct client *client,
+void node_push_read(struct node *node, struct pending_list *list, struct client *client,
                     const struct request *request);
 /* These refuse a read, or all reads of a list, which is then empty. */
-void node_refuse_read(struct node *node, const struct op *op, const char *why);
-void node_refuse_reads(struct node *node, struct op_list *list, const char *why);
+void node_refuse_read(struct node *node, const struct pending_request *pending, const char *why);
+void node_refuse_reads(struct node *node, struct pending_list *list, const char *why);
 /* Adds the read to the turn's batch or round, so that it sees earlier writes of its connection. */
 void node_wait_for_round(struct node *node, struct client *client, const struct request *request);
 /* What the writes under way may leave in the store. */
-struct kv_pending node_pending(const struct node *node);
+struct kv_in_flight node_in_flight(const struct node *node);
 /* The same as a guess, without what they bring to other keys; all zero if none is of this client. */
-struct kv_pending node_pending_of(const struct node *node, const struct client *client);
+struct kv_in_flight node_in_flight_of(const struct node *node, const struct client *client);
 /* Lets the request wait until the newest entry of the log is applied. */
 void node_wait_for_entry(struct node *node, struct client *client, const struct request *request);
-void node_reply_to_change(struct node *node, const struct op_list *ops, uint64_t index);
+void node_reply_to_change(struct node *node, const struct pending_list *ops, uint64_t index);
 /* The operations that wait for the entry at `index`, which is applied next. NULL if it is not an
  * entry of this leader. */
-struct op_list *node_waiting_for(struct node *node, uint64_t index);
+struct pending_list *node_waiting_for(struct node *node, uint64_t index);
 /* Ends the oldest batch, after it is applied and its writes are answered. */
 void node_end_batch(struct node *node);
 /* These propose the turn's batch, and open the turn's read round. */
@@ -127,10 +128,11 @@ void node_fail_waiting(struct node *node, const char *why);
 /* Answers another node with the index that its store must have applied before it reads. */
 void node_tell_index(const struct node *node, struct client *client, uint64_t index);
 /* Completes an operation whose answer was passed to the client's listener. */
-void node_complete_streamed(struct node *node, const struct op *op);
-void node_answer_read(struct node *node, const struct op_list *list, const struct op *op);
+void node_complete_streamed(struct node *node, const struct pending_request *pending);
+void node_answer_read(struct node *node, const struct pending_list *list,
+                      const struct pending_request *pending);
 /* Answers the reads of a list. `ended`: the list for reads that must wait for a key to expire
  * (expired_keys.h). */
-void node_answer_reads(struct node *node, struct op_list *list, struct op_list *ended);
+void node_answer_reads(struct node *node, struct pending_list *list, struct pending_list *ended);
 /* Answers the reads of released rounds whose index the store has applied. */
 void node_answer_rounds(struct node *node);

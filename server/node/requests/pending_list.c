@@ -18,85 +18,87 @@ static void *grow(void *memory, size_t size)
     return grown;
 }
 
-uint8_t *op_list_add(struct op_list *list, const struct op *op)
+uint8_t *pending_list_add(struct pending_list *list, const struct pending_request *pending)
 {
     if (list->count == list->capacity) {
         list->capacity = list->capacity == 0 ? 64 : 2 * list->capacity;
         list->ops = grow(list->ops, list->capacity * sizeof *list->ops);
     }
-    struct op *added = &list->ops[list->count++];
-    *added = *op;
-    if (op->asked_size == 0)
+    struct pending_request *added = &list->ops[list->count++];
+    *added = *pending;
+    if (pending->asked_size == 0)
         return NULL;
 
-    if (list->asked_capacity - list->asked_bytes < op->asked_size) {
-        list->asked_capacity = 2 * list->asked_capacity + UINT16_MAX + op->asked_size;
+    if (list->asked_capacity - list->asked_bytes < pending->asked_size) {
+        list->asked_capacity = 2 * list->asked_capacity + UINT16_MAX + pending->asked_size;
         list->asked = grow(list->asked, list->asked_capacity);
     }
     assert(list->asked_bytes <= UINT32_MAX);
     added->asked_offset = (uint32_t)list->asked_bytes;
-    list->asked_bytes += op->asked_size;
+    list->asked_bytes += pending->asked_size;
     return list->asked + added->asked_offset;
 }
 
-void op_list_push(struct op_list *list, const struct op *op, const uint8_t *asked)
+void pending_list_push(struct pending_list *list, const struct pending_request *pending,
+                       const uint8_t *asked)
 {
-    uint8_t *room = op_list_add(list, op);
+    uint8_t *room = pending_list_add(list, pending);
 
-    if (op->asked_size > 0)
-        memcpy(room, asked, op->asked_size);
+    if (pending->asked_size > 0)
+        memcpy(room, asked, pending->asked_size);
 }
 
-void op_list_join(struct op_list *first, struct op_list *rest)
+void pending_list_join(struct pending_list *first, struct pending_list *rest)
 {
-    const struct op_list whole_of_rest = *rest;
+    const struct pending_list whole_of_rest = *rest;
 
     for (size_t i = 0; i < rest->count; i++)
-        op_list_push(first, &rest->ops[i], op_list_asked(rest, &rest->ops[i]));
+        pending_list_push(first, &rest->ops[i], pending_list_asked(rest, &rest->ops[i]));
     *rest = *first;
     *first = whole_of_rest;
-    op_list_clear(first);
+    pending_list_clear(first);
 }
 
-const uint8_t *op_list_asked(const struct op_list *list, const struct op *op)
+const uint8_t *pending_list_asked(const struct pending_list *list,
+                                  const struct pending_request *pending)
 {
-    return list->asked + op->asked_offset;
+    return list->asked + pending->asked_offset;
 }
 
-void op_list_clear(struct op_list *list)
+void pending_list_clear(struct pending_list *list)
 {
     if (list->capacity > OPS_KEPT || list->asked_capacity > ASKED_BYTES_KEPT) {
-        op_list_release(list);
+        pending_list_release(list);
         return;
     }
     list->count = 0;
     list->asked_bytes = 0;
 }
 
-void op_list_release(struct op_list *list)
+void pending_list_release(struct pending_list *list)
 {
     free(list->ops);
     free(list->asked);
-    *list = (struct op_list){ 0 };
+    *list = (struct pending_list){ 0 };
 }
 
-struct op_list op_spares_take(struct op_spares *spares)
+struct pending_list pending_spares_take(struct pending_spares *spares)
 {
-    return spares->count > 0 ? spares->lists[--spares->count] : (struct op_list){ 0 };
+    return spares->count > 0 ? spares->lists[--spares->count] : (struct pending_list){ 0 };
 }
 
-void op_spares_give(struct op_spares *spares, struct op_list *list)
+void pending_spares_give(struct pending_spares *spares, struct pending_list *list)
 {
-    op_list_clear(list);
-    if (list->capacity > 0 && spares->count < OP_SPARES_MAX)
+    pending_list_clear(list);
+    if (list->capacity > 0 && spares->count < PENDING_SPARES_MAX)
         spares->lists[spares->count++] = *list;
     else
-        op_list_release(list);
-    *list = (struct op_list){ 0 };
+        pending_list_release(list);
+    *list = (struct pending_list){ 0 };
 }
 
-void op_spares_release(struct op_spares *spares)
+void pending_spares_release(struct pending_spares *spares)
 {
     while (spares->count > 0)
-        op_list_release(&spares->lists[--spares->count]);
+        pending_list_release(&spares->lists[--spares->count]);
 }

@@ -8,7 +8,7 @@
 
 #include "server/client/client.h"
 
-struct op {
+struct pending_request {
     uint64_t sequence; /* counts all operations of the node, in the order of the requests */
     uint64_t asked_ns; /* when the request arrived */
     uint64_t after; /* reads: the number of the batch with the connection's last write; 0: none */
@@ -24,31 +24,33 @@ struct op {
 };
 
 /* Grows to the size that a turn needs, and is reused. All zero is an empty list. */
-struct op_list {
-    struct op *ops;
+struct pending_list {
+    struct pending_request *ops;
     size_t count, capacity;
     uint8_t *asked;
     size_t asked_bytes, asked_capacity;
 };
 
 /* Appends `op`. Returns the place to which the caller must write its op->asked_size bytes. */
-uint8_t *op_list_add(struct op_list *list, const struct op *op);
+uint8_t *pending_list_add(struct pending_list *list, const struct pending_request *pending);
 /* The same, but copies `asked` (op->asked_size bytes). */
-void op_list_push(struct op_list *list, const struct op *op, const uint8_t *asked);
-const uint8_t *op_list_asked(const struct op_list *list, const struct op *op);
+void pending_list_push(struct pending_list *list, const struct pending_request *pending,
+                       const uint8_t *asked);
+const uint8_t *pending_list_asked(const struct pending_list *list,
+                                  const struct pending_request *pending);
 /* Puts the operations of `first` before those of `rest`, and leaves `first` empty. */
-void op_list_join(struct op_list *first, struct op_list *rest);
+void pending_list_join(struct pending_list *first, struct pending_list *rest);
 /* Empties the list. Frees its memory if it is larger than usual. */
-void op_list_clear(struct op_list *list);
-void op_list_release(struct op_list *list);
+void pending_list_clear(struct pending_list *list);
+void pending_list_release(struct pending_list *list);
 
 /* Empty lists that keep their memory to be reused. All zero: there are none. */
-#define OP_SPARES_MAX 4 /* there are rarely more batches under way */
-struct op_spares {
-    struct op_list lists[OP_SPARES_MAX];
+#define PENDING_SPARES_MAX 4 /* there are rarely more batches under way */
+struct pending_spares {
+    struct pending_list lists[PENDING_SPARES_MAX];
     uint32_t count;
 };
-struct op_list op_spares_take(struct op_spares *spares);
+struct pending_list pending_spares_take(struct pending_spares *spares);
 /* Empties the list, and keeps its memory, or frees it if there are enough spare lists. */
-void op_spares_give(struct op_spares *spares, struct op_list *list);
-void op_spares_release(struct op_spares *spares);
+void pending_spares_give(struct pending_spares *spares, struct pending_list *list);
+void pending_spares_release(struct pending_spares *spares);

@@ -68,11 +68,11 @@ enum client_verdict node_take_reader(struct node *node, struct client *client,
     return verdict == CLIENT_PENDING ? CLIENT_ALONE : verdict;
 }
 
-static void begin(struct node *node, const struct op *op, const struct kv_call *call,
-                  const uint8_t *ids)
+static void begin(struct node *node, const struct pending_request *pending,
+                  const struct kv_call *call, const uint8_t *ids)
 {
     struct wait *wait =
-        node_begin_wait(node, op->client, call, op->noreply, (uint64_t)call->numbers[1]);
+        node_begin_wait(node, pending->client, call, pending->noreply, (uint64_t)call->numbers[1]);
     const struct kv_argument no_group = { (const uint8_t *)"", 0 };
     struct kv_argument name, id;
     size_t offset = 0;
@@ -94,18 +94,18 @@ static void begin(struct node *node, const struct op *op, const struct kv_call *
         node_end_waits(node);
 }
 
-bool node_ask_or_wait(struct node *node, const struct op *op, const struct kv_call *call,
-                      uint64_t clock_ms)
+bool node_ask_or_wait(struct node *node, const struct pending_request *pending,
+                      const struct kv_call *call, uint64_t clock_ms)
 {
     struct hearing hearing = { .is_again = false };
     const struct kv_listener listener = { .tell = hear, .context = &hearing };
 
-    if (!op->noreply)
-        hearing.to = client_listener(op->client);
+    if (!pending->noreply)
+        hearing.to = client_listener(pending->client);
     node_ask(node, call, clock_ms, &listener);
-    const bool waits = hearing.is_nothing && !client_is_gone(op->client);
+    const bool waits = hearing.is_nothing && !client_is_gone(pending->client);
     if (waits)
-        begin(node, op, call, buffer_front(&hearing.ids));
+        begin(node, pending, call, buffer_front(&hearing.ids));
     buffer_release(&hearing.ids);
     return !waits;
 }

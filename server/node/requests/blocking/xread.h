@@ -26,8 +26,8 @@ void node_ask(struct node *node, const struct kv_call *call, uint64_t clock_ms,
               const struct kv_listener *listener);
 /* The same for the call that node_take_reader() has made. Returns false if the client waits from now
  * on, and is not to be completed. */
-bool node_ask_or_wait(struct node *node, const struct op *op, const struct kv_call *call,
-                      uint64_t clock_ms);
+bool node_ask_or_wait(struct node *node, const struct pending_request *pending,
+                      const struct kv_call *call, uint64_t clock_ms);
 static inline bool node_may_wait(const struct kv_call *call)
 {
     return call->opcode == KV_CALL_XREAD && (call->options & KV_OR_IDS) != 0;

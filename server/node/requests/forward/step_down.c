@@ -12,7 +12,7 @@
 
 /* An operation, and its bytes: the encoded request. The answer of a script follows it. */
 struct taken {
-    struct op op;
+    struct pending_request pending;
     struct raft_pos pos; /* of its entry; all zero: it was not proposed */
     uint32_t place;
     size_t offset, size;
@@ -59,69 +59,72 @@ static void put(struct node *node, struct haul *haul, const struct request *requ
 /* A client that looks for the leader by itself is told at once that a read is refused, unless the read
  * follows a pending write: in the same batch, or in one before it. So do all later reads of its
  * connection, and none is refused before an earlier one is answered. */
-static bool is_kept(const struct node *node, const struct op *op, const struct commands *commands)
+static bool is_kept(const struct node *node, const struct pending_request *pending,
+                    const struct commands *commands)
 {
-    return op->client != NULL && !client_is_stream(op->client) &&
-           (op->type == REQUEST_CALL || op->type == REQUEST_SCRIPT) &&
-           (node_serves(node, op->client) || op->is_write ||
-            op->after >= node->waiting.batch_first || commands->bytes != NULL);
+    return pending->client != NULL && !client_is_stream(pending->client) &&
+           (pending->type == REQUEST_CALL || pending->type == REQUEST_SCRIPT) &&
+           (node_serves(node, pending->client) || pending->is_write ||
+            pending->after >= node->waiting.batch_first || commands->bytes != NULL);
 }
 
 /* Adds the bytes of the request. */
-static void copy(struct node *node, struct haul *haul, const struct op_list *list,
-                 const struct op *op, struct request *request)
+static void copy(struct node *node, struct haul *haul, const struct pending_list *list,
+                 const struct pending_request *pending, struct request *request)
 {
-    request->rights = op->rights;
-    if (op->type == REQUEST_SCRIPT) {
-        if (!buffer_reserve(&haul->bytes, op->asked_size))
+    request->rights = pending->rights;
+    if (pending->type == REQUEST_SCRIPT) {
+        if (!buffer_reserve(&haul->bytes, pending->asked_size))
             abort();
-        buffer_add(&haul->bytes, op_list_asked(list, op), op->asked_size);
-    } else if (!op->is_write) {
-        kv_call_read(op_list_asked(list, op), op->asked_size, &request->call);
+        buffer_add(&haul->bytes, pending_list_asked(list, pending), pending->asked_size);
+    } else if (!pending->is_write) {
+        kv_call_read(pending_list_asked(list, pending), pending->asked_size, &request->call);
         put(node, haul, request);
-    } else if (node_serves(node, op->client) && haul->bytes.size < DEPOSED_BYTES_MAX) {
+    } else if (node_serves(node, pending->client) && haul->bytes.size < DEPOSED_BYTES_MAX) {
         put(node, haul, request);
     }
 }
 
 /* SUBSCRIBE: the next leader cannot tell what this node has applied, so it only names an index. The
  * connection has no other request (session_ask_about()). Returns false if too many reads wait. */
-static bool ask_again(struct node *node, const struct op_list *list, const struct op *op)
+static bool ask_again(struct node *node, const struct pending_list *list,
+                      const struct pending_request *pending)
 {
-    struct request request = { .type = REQUEST_CALL, .noreply = op->noreply };
+    struct request request = { .type = REQUEST_CALL, .noreply = pending->noreply };
 
-    kv_call_read(op_list_asked(list, op), op->asked_size, &request.call);
+    kv_call_read(pending_list_asked(list, pending), pending->asked_size, &request.call);
     request.is_for_this_node = true;
-    client_set_holder(op->client, HOLDER_STORE);
-    return node_read_here(node, op->client, &request) == CLIENT_PENDING;
+    client_set_holder(pending->client, HOLDER_STORE);
+    return node_read_here(node, pending->client, &request) == CLIENT_PENDING;
 }
 
 /* Takes the requests of our own clients. The other operations stay in the list. */
-static void take(struct node *node, struct haul *haul, struct op_list *list,
+static void take(struct node *node, struct haul *haul, struct pending_list *list,
                  struct commands *commands)
 {
     for (size_t i = 0; i < list->count; i++) {
-        struct op *op = &list->ops[i];
-        struct request request = { .type = REQUEST_CALL, .noreply = op->noreply };
+        struct pending_request *pending = &list->ops[i];
+        struct request request = { .type = REQUEST_CALL, .noreply = pending->noreply };
         size_t offset = haul->bytes.size;
         uint32_t place = commands->taken;
 
         steps_add(&node->steps);
-        if (op->is_write && commands->size > 0)
+        if (pending->is_write && commands->size > 0)
             next_write(node, commands, &request.call);
-        if (!is_kept(node, op, commands) || (op->is_for_this_node && !ask_again(node, list, op)))
+        if (!is_kept(node, pending, commands) ||
+            (pending->is_for_this_node && !ask_again(node, list, pending)))
             continue;
-        if (!op->is_for_this_node) {
-            copy(node, haul, list, op, &request);
+        if (!pending->is_for_this_node) {
+            copy(node, haul, list, pending, &request);
             haul->items[haul->count++] = (struct taken){
-                .op = *op,
-                .pos = op->is_write ? commands->pos : (struct raft_pos){ 0 },
+                .pending = *pending,
+                .pos = pending->is_write ? commands->pos : (struct raft_pos){ 0 },
                 .place = place,
                 .offset = offset,
                 .size = haul->bytes.size - offset,
             };
         }
-        op->client = NULL;
+        pending->client = NULL;
         node->waiting.count--;
     }
 }
@@ -173,14 +176,15 @@ static void take_rest(struct node *node, struct haul *haul)
 static int by_sequence(const void *left, const void *right)
 {
     const struct taken *a = left, *b = right;
-    return (a->op.sequence > b->op.sequence) - (a->op.sequence < b->op.sequence);
+    return (a->pending.sequence > b->pending.sequence) -
+           (a->pending.sequence < b->pending.sequence);
 }
 
-static int lane_of(const struct node *node, const struct op *op)
+static int lane_of(const struct node *node, const struct pending_request *pending)
 {
-    if (op->type == REQUEST_SCRIPT)
+    if (pending->type == REQUEST_SCRIPT)
         return DEPOSED_SCRIPTS;
-    return node_serves(node, op->client) ? DEPOSED_REQUESTS : DEPOSED_TEXT;
+    return node_serves(node, pending->client) ? DEPOSED_REQUESTS : DEPOSED_TEXT;
 }
 
 static uint64_t patience_ms(const struct node *node, int lane)
@@ -191,26 +195,26 @@ static uint64_t patience_ms(const struct node *node, int lane)
 
 static void push(struct node *node, const struct haul *haul, const struct taken *taken)
 {
-    const struct op *op = &taken->op;
-    const int number = lane_of(node, op);
+    const struct pending_request *pending = &taken->pending;
+    const int number = lane_of(node, pending);
     struct node_lane *lane = &node->deposed.lanes[number];
     const struct node_forwarded forwarded = {
-        .client = op->client,
-        .asked_ns = op->asked_ns,
+        .client = pending->client,
+        .asked_ns = pending->asked_ns,
         .size = (uint32_t)taken->size,
         .pos = taken->pos,
         .place = taken->place,
-        .kind = (uint8_t)op->kind,
-        .losses = op->type == REQUEST_SCRIPT && node->busy_ns > op->asked_ns,
-        .is_write = op->is_write,
-        .noreply = op->noreply,
+        .kind = (uint8_t)pending->kind,
+        .losses = pending->type == REQUEST_SCRIPT && node->busy_ns > pending->asked_ns,
+        .is_write = pending->is_write,
+        .noreply = pending->noreply,
     };
 
     if (!buffer_reserve(&lane->requests, taken->size))
         abort();
     buffer_add(&lane->requests, buffer_front(&haul->bytes) + taken->offset, taken->size);
-    if (client_holder(op->client) != HOLDER_REFUSER)
-        client_set_holder(op->client, taken->size == 0 ? HOLDER_REFUSER : HOLDER_DEPOSED);
+    if (client_holder(pending->client) != HOLDER_REFUSER)
+        client_set_holder(pending->client, taken->size == 0 ? HOLDER_REFUSER : HOLDER_DEPOSED);
     node_lane_push(lane, &forwarded);
     if (taken->pos.index == 0)
         return;

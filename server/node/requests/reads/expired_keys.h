@@ -16,10 +16,10 @@ struct node;
 /* Whether any of the reads that are about to be answered may have to wait. If so, pass each of them
  * to node_take_read(). `ended`: the reads that already wait, for this leader's log (pending.h) or
  * this node's store (read_index.h). */
-bool node_may_meet_ended(const struct node *node, const struct op_list *ended);
+bool node_may_meet_ended(const struct node *node, const struct pending_list *ended);
 /* Answers or refuses the read `op` of `list`, or moves it to `ended` to wait. */
-void node_take_read(struct node *node, struct op_list *ended, const struct op_list *list,
-                    const struct op *op);
+void node_take_read(struct node *node, struct pending_list *ended, const struct pending_list *list,
+                    const struct pending_request *pending);
 /* Call it when the store has the clock of a new entry. */
 void node_retry_ended(struct node *node);
 /* Call it once a turn. Refuses reads for which no entry will come soon. */

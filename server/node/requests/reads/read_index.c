@@ -160,6 +160,6 @@ void node_on_no_index(struct node *node, const char *why)
 void node_reads_release(struct node *node)
 {
     for (int i = 0; i < NODE_READS_MAX; i++)
-        op_list_release(&node->reads.questions[i].ops);
-    op_list_release(&node->reads.ended);
+        pending_list_release(&node->reads.questions[i].ops);
+    pending_list_release(&node->reads.ended);
 }

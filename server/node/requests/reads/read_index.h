@@ -21,7 +21,7 @@ struct node;
 
 /* A question to the leader, and its reads. */
 struct node_question {
-    struct op_list ops;
+    struct pending_list ops;
     uint64_t needed;  /* the index in the answer */
     uint64_t told_ns; /* when the answer came */
     bool is_refused;  /* the answer has no index: the reads are refused */
@@ -33,10 +33,10 @@ struct node_reads {
      * leader has answered; below `last`: the question is sent. */
     struct node_question questions[NODE_READS_MAX];
     uint64_t first, told, last;
-    uint64_t asked_ns;    /* when the last question was sent */
-    uint64_t count;       /* operations in all questions */
-    struct op_list ended; /* reads that wait for a key to expire (expired_keys.h) */
-    char why[256];        /* the reason of the last refusal */
+    uint64_t asked_ns;         /* when the last question was sent */
+    uint64_t count;            /* operations in all questions */
+    struct pending_list ended; /* reads that wait for a key to expire (expired_keys.h) */
+    char why[256];             /* the reason of the last refusal */
 };
 
 /* Adds the read to the next question. */

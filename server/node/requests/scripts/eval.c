@@ -318,14 +318,14 @@ bool node_make_script_command(struct node *node, const struct client *client,
 /* Adds the operation with the answer. In front of it is the request, with its size first
  * (server/client/forward_codec.h): if this leader is deposed, the next one gets it (step_down.h). The node that
  * forwards a request has that itself. */
-static void push(struct node *node, struct op_list *list, struct op *op,
+static void push(struct node *node, struct pending_list *list, struct pending_request *pending,
                  const struct request *request, const struct buffer *answer)
 {
     const struct relay_request kept = relay_make_request(request);
-    uint32_t front = client_is_stream(op->client) ? sizeof front : (uint32_t)kept.size;
+    uint32_t front = client_is_stream(pending->client) ? sizeof front : (uint32_t)kept.size;
 
-    op->asked_size = front + (uint32_t)answer->size;
-    uint8_t *bytes = op_list_add(list, op);
+    pending->asked_size = front + (uint32_t)answer->size;
+    uint8_t *bytes = pending_list_add(list, pending);
     if (front == kept.size)
         relay_encode_request(&kept, bytes, &node->steps);
     else
@@ -346,11 +346,12 @@ static void add_command(struct node *node, const struct kv_command *command)
     buffer_added(commands, encode_command(command, buffer_end(commands), &node->steps));
 }
 
-void node_keep_script_answer(struct node *node, const struct op *op, const struct request *request,
-                             const struct kv_command *command, const struct buffer *answer)
+void node_keep_script_answer(struct node *node, const struct pending_request *pending,
+                             const struct request *request, const struct kv_command *command,
+                             const struct buffer *answer)
 {
     struct node_scripts *scripts = &node->scripts;
-    struct op kept = *op;
+    struct pending_request kept = *pending;
 
     kept.is_write = scripts->program.count > 0;
     if (!kept.is_write && scripts->ops.count == 0) {
@@ -358,7 +359,7 @@ void node_keep_script_answer(struct node *node, const struct op *op, const struc
         return;
     }
     push(node, &scripts->ops, &kept, request, answer);
-    client_set_mark(op->client, node->waiting.batch_last);
+    client_set_mark(pending->client, node->waiting.batch_last);
     if (kept.is_write)
         add_command(node, command);
 }
@@ -409,8 +410,8 @@ enum client_verdict node_take_script(struct node *node, struct client *client,
     const bool has_room =
         limit != NULL || node_make_script_command(node, client, &answer, &command);
     if (has_room) {
-        const struct op op = node_make_op(node, client, request);
-        node_keep_script_answer(node, &op, request, &command, &answer);
+        const struct pending_request pending = node_make_pending(node, client, request);
+        node_keep_script_answer(node, &pending, request, &command, &answer);
         if (scripts->program.count > 0)
             node_serve_behind(node, &scripts->scratch.call);
     }
@@ -442,19 +443,20 @@ uint64_t node_put_scripts_first(struct node *node)
     waiting->size += size;
     buffer_take(&scripts->commands, size);
     buffer_let_go(&scripts->commands);
-    op_list_join(&scripts->ops, &waiting->ops);
+    pending_list_join(&scripts->ops, &waiting->ops);
     return scripts->clock_ms;
 }
 
-void node_answer_script(struct node *node, const struct op_list *list, const struct op *op)
+void node_answer_script(struct node *node, const struct pending_list *list,
+                        const struct pending_request *pending)
 {
-    struct kv_listener listener = client_listener(op->client);
-    const uint8_t *bytes = op_list_asked(list, op);
+    struct kv_listener listener = client_listener(pending->client);
+    const uint8_t *bytes = pending_list_asked(list, pending);
     uint32_t front = load_u32(bytes);
 
-    if (!op->noreply)
-        answer_tell(bytes + front, op->asked_size - front, &listener);
-    node_complete_streamed(node, op);
+    if (!pending->noreply)
+        answer_tell(bytes + front, pending->asked_size - front, &listener);
+    node_complete_streamed(node, pending);
 }
 
 static void give_back(struct command_scratch *scratch)
@@ -492,5 +494,5 @@ void node_scripts_release(struct node *node)
     command_scratch_release(&scripts->whole);
     buffer_release(&scripts->program.calls);
     buffer_release(&scripts->commands);
-    op_list_release(&scripts->ops);
+    pending_list_release(&scripts->ops);
 }

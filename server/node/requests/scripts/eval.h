@@ -76,7 +76,7 @@ struct node_scripts {
 
     /* The scripts' part of this turn's entry, which comes first: commands and operations. */
     struct buffer commands;
-    struct op_list ops;
+    struct pending_list ops;
     size_t answer_bytes;
     uint32_t notes;
     int64_t requests; /* commands so far, for numbers that differ (struct command_input) */
@@ -102,7 +102,8 @@ bool node_read_by_script(struct node *node, const struct client *client,
                          const struct request *request, uint64_t clock_ms, struct buffer *answer);
 /* Sends the answer to `op` that was kept in `list`, since the state that the script has seen is
  * certain now. */
-void node_answer_script(struct node *node, const struct op_list *list, const struct op *op);
+void node_answer_script(struct node *node, const struct pending_list *list,
+                        const struct pending_request *pending);
 /* Call it when the turn's batch has been proposed, or will not be. */
 void node_end_scripts(struct node *node);
 void node_scripts_release(struct node *node);
@@ -121,8 +122,9 @@ bool node_make_script_command(struct node *node, const struct client *client,
 extern const char node_script_cannot_expire[];
 /* Adds the command to the turn's batch, and keeps the answer until the state that the program has
  * seen is certain. */
-void node_keep_script_answer(struct node *node, const struct op *op, const struct request *request,
-                             const struct kv_command *command, const struct buffer *answer);
+void node_keep_script_answer(struct node *node, const struct pending_request *pending,
+                             const struct request *request, const struct kv_command *command,
+                             const struct buffer *answer);
 
 /* -- redis_call.c ---------------------------------------------------------------------------- */
 

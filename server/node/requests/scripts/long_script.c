@@ -30,11 +30,11 @@ enum client_verdict node_take_long_script(struct node *node, struct client *clie
 {
     struct node_long_script *script = &node->long_script;
     const struct relay_request kept = relay_make_request(request);
-    struct op op = node_make_op(node, client, request);
+    struct pending_request pending = node_make_pending(node, client, request);
 
     assert(!node_has_long_script(node));
-    op.asked_size = (uint32_t)kept.size;
-    relay_encode_request(&kept, op_list_add(&script->ops, &op), &node->steps);
+    pending.asked_size = (uint32_t)kept.size;
+    relay_encode_request(&kept, pending_list_add(&script->ops, &pending), &node->steps);
     script->identity = node->scripts.program.identity;
     script->began_ns = 0;
     script->is_busy = false;
@@ -123,21 +123,21 @@ void node_interrupt_script(struct node *node)
 /* The script has been answered, or waits for its answer elsewhere. */
 static void forget(struct node *node)
 {
-    op_list_clear(&node->long_script.ops);
+    pending_list_clear(&node->long_script.ops);
     clients_offer_held(node->clients);
 }
 
 static void answer_with_error(struct node *node, const char *text)
 {
-    const struct op *op = &node->long_script.ops.ops[0];
-    const struct kv_listener listener = client_listener(op->client);
+    const struct pending_request *pending = &node->long_script.ops.ops[0];
+    const struct kv_listener listener = client_listener(pending->client);
     struct buffer answer = { 0 };
 
     answer_put_error(&answer, text);
-    if (!op->noreply)
+    if (!pending->noreply)
         answer_tell(buffer_front(&answer), answer.size, &listener);
     buffer_release(&answer);
-    node_complete_streamed(node, op);
+    node_complete_streamed(node, pending);
     forget(node);
 }
 
@@ -146,7 +146,7 @@ static void finish(struct node *node)
 {
     struct node_long_script *script = &node->long_script;
     const struct node_program *program = &node->scripts.program;
-    const struct op *op = &script->ops.ops[0];
+    const struct pending_request *pending = &script->ops.ops[0];
     const char *limit = program->budget.reached;
     struct kv_command command;
 
@@ -158,15 +158,15 @@ static void finish(struct node *node)
                      (uint64_t)((node->now_ns - script->began_ns) / NODE_NS_PER_MS),
                      limit == NULL ? program->count : 0);
     if (limit != NULL) {
-        client_note_limit(op->client, &script->request.call, limit);
+        client_note_limit(pending->client, &script->request.call, limit);
         end_run(node);
         answer_with_error(node, limit);
         return;
     }
-    if (node_make_script_command(node, op->client, &script->answer, &command))
-        node_keep_script_answer(node, op, &script->request, &command, &script->answer);
+    if (node_make_script_command(node, pending->client, &script->answer, &command))
+        node_keep_script_answer(node, pending, &script->request, &command, &script->answer);
     else
-        node_refuse_read(node, op, node_script_cannot_expire);
+        node_refuse_read(node, pending, node_script_cannot_expire);
     end_run(node);
     forget(node);
     node_propose_batch(node); /* no later write may get the script's clock */
@@ -175,13 +175,13 @@ static void finish(struct node *node)
 /* Another node's client is not answered: its stream ends, and it goes to the next leader. */
 static void give_up(struct node *node)
 {
-    struct op *op = &node->long_script.ops.ops[0];
+    struct pending_request *pending = &node->long_script.ops.ops[0];
 
-    if (client_is_stream(op->client)) {
-        client_refuse_more(op->client);
-        op->noreply = true;
+    if (client_is_stream(pending->client)) {
+        client_refuse_more(pending->client);
+        pending->noreply = true;
     }
-    node_refuse_read(node, op, "this node is stopping: ask another one");
+    node_refuse_read(node, pending, "this node is stopping: ask another one");
     forget(node);
 }
 
@@ -235,8 +235,8 @@ static void try_to_begin(struct node *node)
 
     if (!may_begin(node))
         return;
-    const struct op *op = &script->ops.ops[0];
-    relay_read_request(op_list_asked(&script->ops, op), &script->request);
+    const struct pending_request *pending = &script->ops.ops[0];
+    relay_read_request(pending_list_asked(&script->ops, pending), &script->request);
     if (node_has_rights(node, script->request.rights))
         begin(node);
     else
@@ -262,7 +262,7 @@ void node_long_script_release(struct node *node)
 {
     node_interrupt_script(node);
     free_interpreter(&node->long_script);
-    op_list_release(&node->long_script.ops);
+    pending_list_release(&node->long_script.ops);
 }
 
 /* -- Other requests ---------------------------------------------------------------------------- */
