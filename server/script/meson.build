@@ -9,7 +9,7 @@ if lua_dep.found()
     'bit.c', 'first_line.c', 'json.c', 'json_encode.c', 'library.c', 'msgpack.c', 'pattern.c',
     'redis.c', 'run.c', 'struct.c',
   ]
-  script_deps += [lua_dep, lua_cjson_dep]
+  script_deps += [lua_dep, lua_cjson_dep, cc.find_library('m', required: false)]
   if lua_cjson_dep.found()
     script_args += ['-DSCRIPT_HAS_CJSON']
   else
