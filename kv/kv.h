@@ -74,7 +74,7 @@ const struct kv *kv_database(const struct kv *kv, uint32_t number);
 /* The numbers of kv_stats() that are about one database. */
 void kv_count_keys(const struct kv *kv, uint32_t number, uint64_t *keys, uint64_t *expiring);
 
-/* KV_CALL_CLEAR (kv/op/op.h) empties a large store at once, and puts the old content aside; the same
+/* KV_OP_FLUSHDB (kv/op/op.h) empties a large store at once, and puts the old content aside; the same
  * goes for a large collection that is deleted or cut. kv_has_cleared() says whether some of it can be
  * freed now. kv_free_cleared() releases about `blocks` (at least 1) of the allocator's blocks; call
  * it once a turn until nothing is left. Content that is being saved stays until the save ends. */
@@ -88,7 +88,7 @@ void kv_free_cleared(struct kv *kv, uint32_t blocks);
 /* They hold until they are set again. A store begins below level 5, without a limit on answers. */
 struct kv_limits {
     /* Whether the log has feature level 5. Below it, changes are not bounded by KV_WORK_MAX, but
-     * KV_CALL_LINSERT and KV_CALL_LREM fail in a long list. */
+     * KV_OP_LINSERT and KV_OP_LREM fail in a long list. */
     bool is_level_5;
     uint64_t answer_max; /* this node refuses a read if its answer may have more bytes */
 };
@@ -105,7 +105,7 @@ void kv_begin(struct kv *kv, uint64_t clock_ms);
 /* Applies one command. `listener` gets the answer of the call that the command stands for
  * (kv/op/op.h); it may be NULL. What cannot be done is an error in that answer, on every node alike. */
 struct kv_listener;
-void kv_apply(struct kv *kv, const struct kv_command *command, const struct kv_listener *listener);
+void kv_apply(struct kv *kv, const struct kv_record *record, const struct kv_listener *listener);
 
 /* Makes the next version greater than `last` (at most KV_VERSION_MAX) and than every version
  * before. A store that continues from an older state needs this, because clients may have seen
@@ -137,7 +137,7 @@ struct kv_key {
 void kv_prefetch(const struct kv *kv, struct kv_key *keys, uint32_t count);
 /* The same for the keys of commands. It stores each slot and hash in the command, so that
  * kv_apply() need not compute them again. */
-void kv_prefetch_commands(const struct kv *kv, struct kv_command *commands, uint32_t count);
+void kv_prefetch_records(const struct kv *kv, struct kv_record *records, uint32_t count);
 
 /* One step of a scan over a slot. Calls `visit` for each live key in a bounded piece of the slot,
  * and returns the cursor for the next step. Start with 0; when it returns 0, the scan is complete.
@@ -207,7 +207,7 @@ bool kv_is_saving(const struct kv *kv);
 
 /* Loading builds a store that equals the saved one. From then on the same calls give the same
  * results, digests and versions, and keys expire in the same order. Only the sizes in bytes and the
- * bounds of kv_call_cost() may be lower, and scans may be divided into different steps, since these
+ * bounds of kv_op_cost() may be lower, and scans may be divided into different steps, since these
  * depend on the past of a store. A cursor of one store is valid in the other.
  *
  *     kv = kv_load_start(&allocator, hash_key, &image);

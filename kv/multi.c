@@ -19,27 +19,27 @@ uint32_t kv_watched_encode(uint32_t database, uint64_t version, uint8_t *bytes)
     return database == 0 ? VERSION_SIZE : KV_WATCHED_SIZE_MAX;
 }
 
-/* A call within KV_CALL_TOGETHER cannot be another KV_CALL_TOGETHER, so this recurses only once. */
+/* A call within KV_OP_MULTI cannot be another KV_OP_MULTI, so this recurses only once. */
 static bool is_proper_inner(const struct kv_argument *argument, const struct kv_breath *breath)
 {
-    struct kv_call inner;
+    struct kv_op inner;
 
-    return job_parse(argument->bytes, argument->size, &inner) && inner.opcode != KV_CALL_TOGETHER &&
-           kv_call_check(&inner, breath);
+    return job_parse(argument->bytes, argument->size, &inner) && inner.opcode != KV_OP_MULTI &&
+           kv_op_check(&inner, breath);
 }
 
-bool job_together_is_proper(const struct kv_call *call, const struct kv_breath *breath)
+bool job_together_is_proper(const struct kv_op *op, const struct kv_breath *breath)
 {
     struct kv_argument argument;
     size_t offset = 0, due = KV_BREATH_BYTES;
 
-    if (call->numbers[0] > call->count / 2)
+    if (op->numbers[0] > op->count / 2)
         return false;
-    for (int64_t i = 0; i < call->numbers[0]; i++)
-        if (!kv_call_next(call, &offset, &argument) || argument.size > KV_KEY_SIZE_MAX ||
-            !kv_call_next(call, &offset, &argument) || !is_watched_version(&argument))
+    for (int64_t i = 0; i < op->numbers[0]; i++)
+        if (!kv_op_next(op, &offset, &argument) || argument.size > KV_KEY_SIZE_MAX ||
+            !kv_op_next(op, &offset, &argument) || !is_watched_version(&argument))
             return false;
-    while (kv_call_next(call, &offset, &argument)) {
+    while (kv_op_next(op, &offset, &argument)) {
         if (!is_proper_inner(&argument, breath))
             return false;
         job_breathe_at(breath, offset, &due);
@@ -49,57 +49,57 @@ bool job_together_is_proper(const struct kv_call *call, const struct kv_breath *
 
 /* -- The calls within it ----------------------------------------------------------------------- */
 
-bool job_next_watched(const struct kv_call *call, struct watched *watched)
+bool job_next_watched(const struct kv_op *op, struct watched *watched)
 {
     struct kv_argument version = { 0 };
 
-    if (watched->count == call->numbers[0])
+    if (watched->count == op->numbers[0])
         return false;
     watched->count++;
-    (void)kv_call_next(call, &watched->offset, &watched->key);
-    (void)kv_call_next(call, &watched->offset, &version);
+    (void)kv_op_next(op, &watched->offset, &watched->key);
+    (void)kv_op_next(op, &watched->offset, &version);
     watched->version = bytes_load(version.bytes, VERSION_SIZE);
     watched->database = version.size > VERSION_SIZE ? version.bytes[VERSION_SIZE] : 0;
     return true;
 }
 
-void job_together_start(const struct kv_call *call, size_t *offset)
+void job_together_start(const struct kv_op *op, size_t *offset)
 {
     struct kv_argument skipped;
 
     *offset = 0;
-    for (int64_t i = 0; i < 2 * call->numbers[0]; i++)
-        (void)kv_call_next(call, offset, &skipped);
+    for (int64_t i = 0; i < 2 * op->numbers[0]; i++)
+        (void)kv_op_next(op, offset, &skipped);
 }
 
-bool job_together_next(const struct kv_call *call, size_t *offset, struct kv_call *inner)
+bool job_together_next(const struct kv_op *op, size_t *offset, struct kv_op *inner)
 {
     struct kv_argument argument;
-    return kv_call_next(call, offset, &argument) && job_parse(argument.bytes, argument.size, inner);
+    return kv_op_next(op, offset, &argument) && job_parse(argument.bytes, argument.size, inner);
 }
 
-uint32_t kv_call_words(const struct kv_call *call)
+uint32_t kv_op_argument_count(const struct kv_op *op)
 {
-    uint32_t words = call->count;
-    struct kv_call inner;
+    uint32_t words = op->count;
+    struct kv_op inner;
     size_t offset;
 
-    if (call->opcode != KV_CALL_TOGETHER)
+    if (op->opcode != KV_OP_MULTI)
         return words;
-    job_together_start(call, &offset);
-    while (job_together_next(call, &offset, &inner))
+    job_together_start(op, &offset);
+    while (job_together_next(op, &offset, &inner))
         words += inner.count;
     return words;
 }
 
-bool job_together_changes(const struct kv_call *call)
+bool job_together_changes(const struct kv_op *op)
 {
-    struct kv_call inner;
+    struct kv_op inner;
     size_t offset;
 
-    job_together_start(call, &offset);
-    while (job_together_next(call, &offset, &inner))
-        if (kv_call_changes(&inner))
+    job_together_start(op, &offset);
+    while (job_together_next(op, &offset, &inner))
+        if (kv_op_is_write(&inner))
             return true;
     return false;
 }
@@ -110,11 +110,11 @@ bool job_together_changes(const struct kv_call *call)
  * null array if a version differs. */
 static bool begin(const struct kv *kv, const struct job *job, size_t *offset)
 {
-    const struct kv_call *call = job->call;
+    const struct kv_op *op = job->op;
     struct watched watched = { 0 };
     struct found found;
 
-    while (job_next_watched(call, &watched)) {
+    while (job_next_watched(op, &watched)) {
         (void)job_find(kv_database(kv, watched.database), &watched.key, &found);
         if (found.item.version != watched.version) {
             job_tell(job, KV_ANSWER_NULL_ARRAY);
@@ -122,19 +122,19 @@ static bool begin(const struct kv *kv, const struct job *job, size_t *offset)
         }
     }
     *offset = watched.offset;
-    job_tell_array(job, call->count - 2 * (uint32_t)call->numbers[0]);
+    job_tell_array(job, op->count - 2 * (uint32_t)op->numbers[0]);
     return true;
 }
 
 void job_together(struct kv *kv, const struct job *job)
 {
-    struct kv_call inner;
+    struct kv_op inner;
     size_t offset;
 
     if (!begin(kv, job, &offset))
         return;
-    while (job_together_next(job->call, &offset, &inner)) {
-        kv_call(kv, &inner, job->listener);
+    while (job_together_next(job->op, &offset, &inner)) {
+        kv_op_apply(kv, &inner, job->listener);
         kv_step(kv, 0);
     }
 }
@@ -144,14 +144,14 @@ void job_together_read(const struct kv *kv, const struct job *job)
 {
     struct store *store = kv->store;
     const uint64_t of_entry = store->read_work;
-    struct kv_call inner;
+    struct kv_op inner;
     size_t offset;
 
     if (!begin(kv, job, &offset))
         return;
     const struct kv_listener counting = told_begin(store, job->listener);
     store->read_work = 0;
-    while (job_together_next(job->call, &offset, &inner)) {
+    while (job_together_next(job->op, &offset, &inner)) {
         kv_ask(kv, &inner, job->clock_ms, &counting);
         kv_step(kv, 0);
     }

@@ -57,7 +57,7 @@ enum entry_kind {
 #define CLUSTER_IDENTITY_SIZE (ENTRY_CLUSTER_ID_SIZE + ENTRY_HASH_KEY_SIZE + 8)
 /* Feature levels (server/node/members/feature_level.h). */
 #define ENTRY_FEATURE_LEVEL 2   /* of a new cluster */
-#define ENTRY_LEVEL_CALLS 3     /* KV_CALL in the log */
+#define ENTRY_LEVEL_OPS 3       /* KV_RECORD_OP in the log */
 #define ENTRY_LEVEL_DATABASES 4 /* databases other than 0, collections, Pub/Sub, users */
 #define ENTRY_LEVEL_0_3 5       /* no node is older than release 0.3.0 */
 /* The highest that the previous release knows, and that this one knows. */

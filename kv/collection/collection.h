@@ -111,7 +111,7 @@ uint64_t collection_bytes(const struct collection *collection);
 uint64_t collection_bytes_before(const struct collection *collection, uint32_t place);
 /* No element is longer than this in packed form. Nodes may differ in how much too high it is. O(1). */
 uint32_t collection_longest(const struct collection *collection);
-/* For kv_call_cost(): how much more memory one change may take if others hold the pages too. O(1). */
+/* For kv_op_cost(): how much more memory one change may take if others hold the pages too. O(1). */
 uint32_t collection_copied_max(const struct collection *collection);
 /* The memory that an element takes besides its packed size. In a sorted set it takes both twice. */
 #define COLLECTION_ELEMENT_BYTES 32u

@@ -8,9 +8,9 @@
 void job_arguments(const struct job *job, struct kv_argument *arguments, uint32_t count)
 {
     size_t offset = 0;
-    assert(count <= job->call->count);
+    assert(count <= job->op->count);
     for (uint32_t i = 0; i < count; i++)
-        (void)kv_call_next(job->call, &offset, &arguments[i]);
+        (void)kv_op_next(job->op, &offset, &arguments[i]);
 }
 
 void job_tell_answer(const struct job *job, const struct kv_answer *answer)
@@ -100,8 +100,8 @@ struct place job_first_place(const struct kv *kv, const struct job *job)
     struct kv_argument key = { 0 };
 
     job_arguments(job, &key, 1);
-    return kv_find_key(kv, &(struct kv_key){ key.bytes, key.size, job->call->database,
-                                             job->call->slot, job->call->key_hash });
+    return kv_find_key(kv, &(struct kv_key){ key.bytes, key.size, job->op->database, job->op->slot,
+                                             job->op->key_hash });
 }
 
 bool job_find_first(const struct kv *kv, const struct job *job, struct found *found)
@@ -114,35 +114,35 @@ bool job_find_first(const struct kv *kv, const struct job *job, struct found *fo
     return look(kv, found);
 }
 
-static void prefetch(const struct kv *kv, const struct kv_call *call, uint32_t group, size_t offset)
+static void prefetch(const struct kv *kv, const struct kv_op *op, uint32_t group, size_t offset)
 {
     struct kv_key keys[KV_PREFETCH_MAX];
     struct kv_argument argument;
     uint32_t count = 0;
 
-    for (uint32_t i = 0; count < KV_PREFETCH_MAX && kv_call_next(call, &offset, &argument); i++)
+    for (uint32_t i = 0; count < KV_PREFETCH_MAX && kv_op_next(op, &offset, &argument); i++)
         if (i % group == 0)
             keys[count++] =
-                (struct kv_key){ argument.bytes, argument.size, .database = call->database };
+                (struct kv_key){ argument.bytes, argument.size, .database = op->database };
     kv_prefetch(kv, keys, count);
-    if (call->opcode < KV_CALL_GET)
+    if (op->opcode < KV_OP_GET)
         kv_prefetch_growth(kv, keys, count);
 }
 
-bool job_next_key(const struct kv *kv, const struct kv_call *call, uint32_t group,
-                  struct keys *keys, struct kv_argument *key)
+bool job_next_key(const struct kv *kv, const struct kv_op *op, uint32_t group, struct keys *keys,
+                  struct kv_argument *key)
 {
     if (keys->count++ % KV_PREFETCH_MAX == 0)
-        prefetch(kv, call, group, keys->offset);
-    return kv_call_next(call, &keys->offset, key);
+        prefetch(kv, op, group, keys->offset);
+    return kv_op_next(op, &keys->offset, key);
 }
 
 /* These are Redis's rules. A position before the start counts as the start, so 0 to -100 of "abc"
  * is "a". But -100 to -200 is empty if `is_strict`. */
-struct range job_range(const struct kv_call *call, uint64_t total, bool is_strict)
+struct range job_range(const struct kv_op *op, uint64_t total, bool is_strict)
 {
     int64_t size = (int64_t)total; /* at most the bits of a value: cannot overflow */
-    int64_t from = call->numbers[0], to = call->numbers[1];
+    int64_t from = op->numbers[0], to = op->numbers[1];
 
     if (is_strict && from < 0 && to < 0 && from > to)
         return (struct range){ 0, 0 };
@@ -158,7 +158,7 @@ struct range job_range(const struct kv_call *call, uint64_t total, bool is_stric
 
 bool job_is_too_long(const struct job *job, uint64_t size)
 {
-    if (size <= job->call->value_max)
+    if (size <= job->op->value_max)
         return false;
     job_tell_error(job, KV_TOO_LONG);
     return true;

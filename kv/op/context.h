@@ -1,7 +1,7 @@
 /* What the files that carry out calls share. op.c finds the function for an opcode. That function
  * uses the helpers here to look up keys, write them and send its answers.
  *
- * Each function gets a valid call (kv_call_is_proper). A function that writes must first answer
+ * Each function gets a valid call (kv_op_is_valid). A function that writes must first answer
  * with what it needs of the old value, since the write frees its bytes. */
 #pragma once
 
@@ -13,7 +13,7 @@
 struct found;
 
 struct job {
-    const struct kv_call *call;
+    const struct kv_op *op;
     const struct kv_listener *listener; /* or NULL */
     uint64_t clock_ms;                  /* the current log clock, for the remaining time of keys */
     const struct found *first;          /* see job_find_first(); NULL: not looked up yet */
@@ -22,11 +22,11 @@ struct job {
 typedef void job_change(struct kv *kv, const struct job *job);
 typedef void job_read(const struct kv *kv, const struct job *job);
 
-/* The input and output of a cost function (kv_call_cost). `key` and `second` are the call's first
+/* The input and output of a cost function (kv_op_cost). `key` and `second` are the call's first
  * two arguments. */
 struct estimate {
     const struct kv *kv;
-    const struct kv_call *call;
+    const struct kv_op *op;
     struct kv_in_flight in_flight;
     struct kv_cost *cost;
     struct kv_argument key, second;
@@ -115,7 +115,7 @@ job_read job_common;
 /* acl.c */
 job_change job_set_user, job_delete_users;
 job_cost cost_users;
-bool job_users_are_proper(const struct kv_call *call);
+bool job_users_are_proper(const struct kv_op *op);
 /* notify.c */
 job_change job_publish;
 /* Tell the event of the call that is carried out, before the key at `place` is written or removed.
@@ -131,7 +131,7 @@ void observe_expired(const struct kv *kv, uint32_t item);
 /* All keys of the database have gone, or are others: `event` after a '\0'. */
 void observe_database(const struct kv *kv, const char *event);
 /* What the row of an opcode has as its event; or NULL. */
-const char *job_event(const struct kv_call *call);
+const char *job_event(const struct kv_op *op);
 /* bitfield.c */
 job_change job_change_fields;
 job_read job_get_fields;
@@ -152,7 +152,7 @@ void job_arguments(const struct job *job, struct kv_argument *arguments, uint32_
 
 static inline bool job_has(const struct job *job, uint32_t option)
 {
-    return (job->call->options & option) != 0;
+    return (job->op->options & option) != 0;
 }
 
 static inline bool job_is_same(const struct kv_argument *a, const struct kv_argument *b)
@@ -210,26 +210,25 @@ static inline uint64_t job_mix(uint64_t x)
 void job_count_search(const struct kv *kv, const struct job *job, uint64_t visited, uint64_t steps);
 
 /* Whether the key matches one of the patterns after the first, if there are any. */
-bool job_may_show(const struct kv_call *call, const uint8_t *key, uint32_t key_size,
-                  uint64_t *steps);
+bool job_may_show(const struct kv_op *op, const uint8_t *key, uint32_t key_size, uint64_t *steps);
 
 /* Whether a search looks for values of this type. */
-static inline bool job_scans_type(const struct kv_call *call, enum kv_type type)
+static inline bool job_scans_type(const struct kv_op *op, enum kv_type type)
 {
-    const uint32_t wanted = call->options & (KV_OF_ANY_TYPE | KV_NO_STRINGS);
+    const uint32_t wanted = op->options & (KV_OF_ANY_TYPE | KV_NO_STRINGS);
 
     return wanted == 0 || wanted == KV_OF_TYPE(type);
 }
 
 /* -- Calls within a call ----------------------------------------------------------------------- */
 
-/* Like kv_call_decode(), but for calls that are known to be valid. Returns false if there is no
+/* Like kv_op_decode(), but for calls that are known to be valid. Returns false if there is no
  * header. */
-bool job_parse(const uint8_t *bytes, size_t size, struct kv_call *call);
+bool job_parse(const uint8_t *bytes, size_t size, struct kv_op *op);
 
-/* For KV_CALL_TOGETHER: the checks that the table of opcodes cannot express, whether the call
+/* For KV_OP_MULTI: the checks that the table of opcodes cannot express, whether the call
  * changes anything, and an iterator over the calls within it. */
-bool job_together_is_proper(const struct kv_call *call, const struct kv_breath *breath);
+bool job_together_is_proper(const struct kv_op *op, const struct kv_breath *breath);
 /* For a check that has come to `offset` in a call. `due` begins at KV_BREATH_BYTES. */
 static inline void job_breathe_at(const struct kv_breath *breath, size_t offset, size_t *due)
 {
@@ -239,7 +238,7 @@ static inline void job_breathe_at(const struct kv_breath *breath, size_t offset,
     if (breath != NULL && breath->breathe != NULL)
         breath->breathe(breath->context);
 }
-bool job_together_changes(const struct kv_call *call);
+bool job_together_changes(const struct kv_op *op);
 /* The next of the keys that it relies on; start with all 0. */
 struct watched {
     size_t offset;
@@ -248,19 +247,19 @@ struct watched {
     uint32_t database;
     uint64_t version;
 };
-bool job_next_watched(const struct kv_call *call, struct watched *watched);
-void job_together_start(const struct kv_call *call, size_t *offset);
-bool job_together_next(const struct kv_call *call, size_t *offset, struct kv_call *inner);
+bool job_next_watched(const struct kv_op *op, struct watched *watched);
+void job_together_start(const struct kv_op *op, size_t *offset);
+bool job_together_next(const struct kv_op *op, size_t *offset, struct kv_op *inner);
 
-/* For KV_CALL_GET_FIELDS and KV_CALL_CHANGE_FIELDS: the checks that the table of opcodes cannot
+/* For KV_OP_BITFIELD_RO and KV_OP_BITFIELD: the checks that the table of opcodes cannot
  * express, and the length that a value needs to hold all fields that are written. */
-bool job_fields_are_proper(const struct kv_call *call);
-uint64_t job_fields_end(const struct kv_call *call);
+bool job_fields_are_proper(const struct kv_op *op);
+uint64_t job_fields_end(const struct kv_op *op);
 
 /* -- Keys -------------------------------------------------------------------------------------- */
 
 /* The database of argument `i`, which is a key. */
-uint32_t job_database(const struct kv_call *call, uint32_t i);
+uint32_t job_database(const struct kv_op *op, uint32_t i);
 
 /* The result of a look-up. Valid until the next write. */
 struct found {
@@ -280,11 +279,11 @@ struct place job_first_place(const struct kv *kv, const struct job *job);
 struct range {
     uint64_t from, size;
 };
-struct range job_range(const struct kv_call *call, uint64_t total, bool is_strict);
+struct range job_range(const struct kv_op *op, uint64_t total, bool is_strict);
 
 /* The part of `count` elements between the call's two numbers; negative numbers count from the
  * end. */
-struct range job_places(const struct kv_call *call, uint32_t count);
+struct range job_places(const struct kv_op *op, uint32_t count);
 
 /* The same in a sorted set, also between two scores or names (kv/types/zset.c). */
 struct range job_members(const struct job *job, const struct collection *set);
@@ -300,8 +299,8 @@ struct keys {
     size_t offset;
     uint32_t count;
 };
-bool job_next_key(const struct kv *kv, const struct kv_call *call, uint32_t group,
-                  struct keys *keys, struct kv_argument *key);
+bool job_next_key(const struct kv *kv, const struct kv_op *op, uint32_t group, struct keys *keys,
+                  struct kv_argument *key);
 
 /* Whether a value of `size` bytes is too long for the call. If so, answers with an error. */
 bool job_is_too_long(const struct job *job, uint64_t size);
@@ -342,13 +341,13 @@ void job_scratch_release(struct kv *kv, uint8_t *bytes, size_t size);
 /* -- Collections ------------------------------------------------------------------------------- */
 
 /* The type that the values of the call's keys have; the first, if it takes several. */
-enum kv_type job_value_type(const struct kv_call *call);
-bool job_takes_type(const struct kv_call *call, enum kv_type type);
+enum kv_type job_value_type(const struct kv_op *op);
+bool job_takes_type(const struct kv_op *op, enum kv_type type);
 
 /* How many elements a call wants, by chance or from an end. */
-static inline int64_t job_wanted(const struct kv_call *call)
+static inline int64_t job_wanted(const struct kv_op *op)
 {
-    return (call->options & KV_TO_GIVEN) != 0 ? call->numbers[1] : 1;
+    return (op->options & KV_TO_GIVEN) != 0 ? op->numbers[1] : 1;
 }
 
 /* The collection of a key; an empty one if there is no key. To change it, call job_begin_change()
@@ -371,7 +370,7 @@ void job_put_there(struct kv *kv, struct opened *opened, const struct lookup *lo
                    const struct element *element);
 void job_end_change(struct kv *kv, struct opened *opened);
 /* With what one call adds, a collection still has a count of 32 bits: an argument takes 4 bytes. */
-#define JOB_ELEMENTS_MAX (UINT32_MAX - KV_CALL_SIZE_MAX / 4)
+#define JOB_ELEMENTS_MAX (UINT32_MAX - KV_OP_SIZE_MAX / 4)
 bool job_is_full(const struct kv_item *item);
 /* Gives the key this collection and no expiry, whatever it had. Takes over the collection. */
 void job_write_collection(struct kv *kv, const struct kv_argument *key,
@@ -391,7 +390,7 @@ void job_tell_result(const struct kv *kv, const struct job *job, job_combine *co
 
 /* The expiry that the call asks for. 0: never; at or before the store's clock: the key expires at
  * once. Returns false if the time cannot be expressed. */
-bool job_expires_ms(const struct kv *kv, const struct kv_call *call, uint64_t *expires_ms);
+bool job_expires_ms(const struct kv *kv, const struct kv_op *op, uint64_t *expires_ms);
 /* The same for calls that accept only positive times. If it returns false, it has answered with an
  * error. */
 bool job_expires_later(const struct kv *kv, const struct job *job, uint64_t *expires_ms);

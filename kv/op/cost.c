@@ -25,7 +25,7 @@
 #define ELEMENT_TOLD (3 * JOB_ANSWER_BYTES)
 /* If no answer with some elements is longer than this, their collection is not looked up. */
 #define SMALL_TOLD 1024u
-/* The work of KV_CALL_COMMON, and the size of its answer: up to 512 matches with 8 answers each
+/* The work of KV_OP_LCS, and the size of its answer: up to 512 matches with 8 answers each
  * (kv/types/lcs.c). */
 #define COMMON_WORK (1u << 20)
 #define COMMON_TOLD_MAX (512 * 8 * JOB_ANSWER_BYTES)
@@ -84,14 +84,14 @@ static void tells(const struct estimate *estimate, uint64_t size)
 
 void cost_set(const struct estimate *estimate)
 {
-    const struct kv_call *call = estimate->call;
+    const struct kv_op *op = estimate->op;
     struct kv_argument key, value;
     size_t offset = 0;
 
-    while (kv_call_next(call, &offset, &key) && kv_call_next(call, &offset, &value)) {
+    while (kv_op_next(op, &offset, &key) && kv_op_next(op, &offset, &value)) {
         estimate->cost->grown += (uint64_t)key.size + value.size + ITEM_BYTES;
         leaves(estimate, value.size);
-        tells(estimate, (call->options & KV_WITH_OLD) != 0 ? size_then(estimate, &key) : 0);
+        tells(estimate, (op->options & KV_WITH_OLD) != 0 ? size_then(estimate, &key) : 0);
     }
 }
 
@@ -100,7 +100,7 @@ void cost_set(const struct estimate *estimate)
 static void remakes(const struct estimate *estimate, uint64_t added, uint64_t size)
 {
     const struct kv_argument *key = &estimate->key;
-    uint64_t value_max = estimate->call->value_max;
+    uint64_t value_max = estimate->op->value_max;
 
     size = larger(smaller(size, value_max), size_then(estimate, key));
     estimate->cost->grown += smaller(added, value_max) + key->size + ITEM_BYTES;
@@ -124,18 +124,18 @@ void cost_append(const struct estimate *estimate)
 
 void cost_set_range(const struct estimate *estimate)
 {
-    stretches(estimate, (uint64_t)estimate->call->numbers[0] + estimate->second.size);
+    stretches(estimate, (uint64_t)estimate->op->numbers[0] + estimate->second.size);
 }
 
 void cost_set_bit(const struct estimate *estimate)
 {
-    stretches(estimate, (uint64_t)estimate->call->numbers[0] / 8 + 1);
+    stretches(estimate, (uint64_t)estimate->op->numbers[0] / 8 + 1);
 }
 
 void cost_change_fields(const struct estimate *estimate)
 {
-    stretches(estimate, job_fields_end(estimate->call));
-    estimate->cost->told += (uint64_t)estimate->call->count * JOB_ANSWER_BYTES;
+    stretches(estimate, job_fields_end(estimate->op));
+    estimate->cost->told += (uint64_t)estimate->op->count * JOB_ANSWER_BYTES;
 }
 
 /* Numbers and their sums are short. A long value is not a number, and does not change. */
@@ -151,7 +151,7 @@ static bool may_add_expiry(const struct estimate *estimate)
 {
     struct found found;
 
-    if (estimate->call->numbers[0] <= 0)
+    if (estimate->op->numbers[0] <= 0)
         return false;
     return !estimate->in_flight.is_exact ||
            (job_find(estimate->kv, &estimate->key, &found) && found.item.expires_ms == 0);
@@ -247,7 +247,7 @@ static void tells_values(const struct estimate *estimate)
     struct kv_argument key;
     size_t offset = 0;
 
-    while (kv_call_next(estimate->call, &offset, &key))
+    while (kv_op_next(estimate->op, &offset, &key))
         tells(estimate, size_then(estimate, &key));
 }
 
@@ -259,7 +259,7 @@ void cost_get(const struct estimate *estimate)
 
 void cost_delete(const struct estimate *estimate)
 {
-    if ((estimate->call->options & KV_WITH_OLD) != 0)
+    if ((estimate->op->options & KV_WITH_OLD) != 0)
         tells_values(estimate);
     else
         tells(estimate, 0);
@@ -273,7 +273,7 @@ void cost_combine(const struct estimate *estimate)
     size_t offset = kv_argument_size(to->size);
     uint64_t longest = 0;
 
-    while (kv_call_next(estimate->call, &offset, &key)) {
+    while (kv_op_next(estimate->op, &offset, &key)) {
         uint64_t size = size_then(estimate, &key);
         estimate->cost->work += size;
         longest = larger(longest, size);
@@ -299,7 +299,7 @@ static void searches(const struct estimate *estimate, uint64_t keys_max, uint64_
 /* A scan ends after the bucket in which it has found enough. */
 void cost_scan(const struct estimate *estimate)
 {
-    uint64_t keys = smaller((uint64_t)estimate->call->numbers[1], SCAN_KEYS_MAX);
+    uint64_t keys = smaller((uint64_t)estimate->op->numbers[1], SCAN_KEYS_MAX);
     searches(estimate, keys + SCAN_BUCKET_KEYS_MAX, 2 * SCAN_BYTES_MAX + KV_KEY_SIZE_MAX);
 }
 
@@ -316,7 +316,7 @@ void cost_random(const struct estimate *estimate)
 /* Its work is the size of the tables. */
 void cost_clear(const struct estimate *estimate)
 {
-    uint64_t databases = estimate->call->numbers[0] == 0 ? 1 : estimate->kv->store->database_count;
+    uint64_t databases = estimate->op->numbers[0] == 0 ? 1 : estimate->kv->store->database_count;
 
     estimate->cost->work = databases * TABLES_SIZE;
     tells(estimate, 0);
@@ -330,18 +330,18 @@ void cost_common(const struct estimate *estimate)
 
 void cost_numbers(const struct estimate *estimate)
 {
-    tells(estimate, (uint64_t)estimate->call->count * JOB_ANSWER_BYTES);
+    tells(estimate, (uint64_t)estimate->op->count * JOB_ANSWER_BYTES);
 }
 
 void cost_small(const struct estimate *estimate)
 {
-    tells(estimate, estimate->call->arguments_size + JOB_ANSWER_BYTES);
+    tells(estimate, estimate->op->arguments_size + JOB_ANSWER_BYTES);
 }
 
 /* Any key may have any other value afterwards. */
 void cost_swap(const struct estimate *estimate)
 {
-    const int64_t *numbers = estimate->call->numbers;
+    const int64_t *numbers = estimate->op->numbers;
 
     estimate->cost->collection =
         weight_of_bytes(COLLECTION_PACKED_MAX +
@@ -364,7 +364,7 @@ struct measured {
 static void open_key(const struct estimate *estimate, const struct kv_argument *key,
                      struct opened *opened)
 {
-    job_open_key(estimate->kv, &(struct job){ .call = estimate->call }, key, opened);
+    job_open_key(estimate->kv, &(struct job){ .op = estimate->op }, key, opened);
 }
 
 /* What each element takes in an answer besides its bytes. */
@@ -454,29 +454,29 @@ static uint64_t size_copied(const struct estimate *estimate, uint64_t count)
 }
 
 /* How many elements a call names behind its key: as pairs, or alone. */
-static uint64_t named(const struct kv_call *call)
+static uint64_t named(const struct kv_op *op)
 {
-    const enum kv_type type = job_value_type(call);
-    return type == KV_TYPE_HASH || type == KV_TYPE_SORTED_SET ? call->count / 2 : call->count - 1;
+    const enum kv_type type = job_value_type(op);
+    return type == KV_TYPE_HASH || type == KV_TYPE_SORTED_SET ? op->count / 2 : op->count - 1;
 }
 
 /* `changed`: how many elements, at most. */
 static void puts_elements(const struct estimate *estimate, uint64_t changed)
 {
-    const struct kv_call *call = estimate->call;
+    const struct kv_op *op = estimate->op;
 
-    estimate->cost->grown = size_copied(estimate, changed) + call->arguments_size + ITEM_BYTES +
-                            DECIMAL_PRINTED_MAX + (uint64_t)call->count * COLLECTION_ELEMENT_BYTES;
-    estimate->cost->added = PAGES_FACTOR * (call->arguments_size + DECIMAL_PRINTED_MAX);
+    estimate->cost->grown = size_copied(estimate, changed) + op->arguments_size + ITEM_BYTES +
+                            DECIMAL_PRINTED_MAX + (uint64_t)op->count * COLLECTION_ELEMENT_BYTES;
+    estimate->cost->added = PAGES_FACTOR * (op->arguments_size + DECIMAL_PRINTED_MAX);
     leaves(estimate, COLLECTION_PACKED_MAX);
-    adds_element(estimate, smaller(call->arguments_size, 2 * (uint64_t)call->value_max) +
-                               DECIMAL_PRINTED_MAX);
+    adds_element(estimate,
+                 smaller(op->arguments_size, 2 * (uint64_t)op->value_max) + DECIMAL_PRINTED_MAX);
     tells(estimate, DECIMAL_PRINTED_MAX);
 }
 
 void cost_put(const struct estimate *estimate)
 {
-    puts_elements(estimate, named(estimate->call));
+    puts_elements(estimate, named(estimate->op));
 }
 
 /* An entry, the names of its fields, what the stream knows beyond its entries, and both ends of those
@@ -495,7 +495,7 @@ static bool switches_off(const struct estimate *estimate)
                                               sizeof KV_DEFAULT_USER - 1 };
     struct found user;
 
-    return estimate->call->count == 2 && job_is_same(&estimate->second, &off) &&
+    return estimate->op->count == 2 && job_is_same(&estimate->second, &off) &&
            (job_is_same(&estimate->key, &first) ||
             job_find(kv_database(estimate->kv, KV_USERS), &estimate->key, &user));
 }
@@ -504,10 +504,10 @@ static bool switches_off(const struct estimate *estimate)
  * has. */
 void cost_users(const struct estimate *estimate)
 {
-    const struct kv_call *call = estimate->call;
+    const struct kv_op *op = estimate->op;
 
-    if (call->opcode == KV_CALL_SET_USER && !switches_off(estimate))
-        estimate->cost->grown = call->arguments_size + (uint64_t)call->count * ITEM_BYTES;
+    if (op->opcode == KV_OP_ACL_SETUSER && !switches_off(estimate))
+        estimate->cost->grown = op->arguments_size + (uint64_t)op->count * ITEM_BYTES;
     estimate->cost->uses_reserve = true;
     tells(estimate, 0);
 }
@@ -515,7 +515,7 @@ void cost_users(const struct estimate *estimate)
 /* The work of what goes one by one: the consumers of a group, or what is pending at a consumer. */
 static uint64_t work_to_drop(const struct estimate *estimate)
 {
-    const struct job job = { .call = estimate->call };
+    const struct job job = { .op = estimate->op };
     struct kv_argument arguments[3]; /* key, group, consumer */
     struct consumer consumer;
     struct stream stream;
@@ -525,7 +525,7 @@ static uint64_t work_to_drop(const struct estimate *estimate)
     stream_open(estimate->kv, &job, &arguments[0], &stream);
     if (!group_find(&stream, &arguments[1], &group))
         return 0;
-    if (estimate->call->numbers[0] == KV_GROUP_DESTROY)
+    if (estimate->op->numbers[0] == KV_GROUP_DESTROY)
         return part_of(&stream, STREAM_CONSUMER, group.number).size * WORK_CHANGE;
     return consumer_find(&stream, &group, &arguments[2], &consumer)
                ? part_of(&stream, STREAM_OWNED, consumer.number).size * 2 * WORK_CHANGE
@@ -536,12 +536,12 @@ static uint64_t work_to_drop(const struct estimate *estimate)
  * has entries to read, as if they had been brought to its key. */
 void cost_change_group(const struct estimate *estimate)
 {
-    const int64_t action = estimate->call->numbers[0];
+    const int64_t action = estimate->op->numbers[0];
     struct found found;
 
     puts_elements(estimate, 4);
     if (action == KV_GROUP_CREATE || action == KV_GROUP_CREATE_CONSUMER)
-        estimate->cost->grown += estimate->call->arguments_size;
+        estimate->cost->grown += estimate->op->arguments_size;
     else
         estimate->cost->grown = 0;
     if (action == KV_GROUP_DELETE_CONSUMER || action == KV_GROUP_DESTROY)
@@ -572,7 +572,7 @@ void cost_get_values(const struct estimate *estimate)
     tells(estimate, 0); /* the array's header */
     if (are_long)
         open_key(estimate, &estimate->key, &hash);
-    while (kv_call_next(estimate->call, &at, &name)) {
+    while (kv_op_next(estimate->op, &at, &name)) {
         if (are_long)
             most = collection_get(&hash.elements, &name, &found) ? found.value.size : 0;
         tells(estimate, larger(most, added));
@@ -588,8 +588,8 @@ void cost_all(const struct estimate *estimate)
  * list, and those that are popped from a sorted set, are at an end. */
 void cost_some(const struct estimate *estimate)
 {
-    const struct kv_call *call = estimate->call;
-    const int64_t wanted = job_wanted(call);
+    const struct kv_op *op = estimate->op;
+    const int64_t wanted = job_wanted(op);
     uint64_t count = smaller(wanted < 0 ? 0 - (uint64_t)wanted : (uint64_t)wanted, UINT32_MAX);
     uint64_t told = count * (longest_of_all(estimate) + ELEMENT_TOLD);
     struct opened opened;
@@ -597,20 +597,20 @@ void cost_some(const struct estimate *estimate)
     if (told > SMALL_TOLD) {
         open_key(estimate, &estimate->key, &opened);
         const struct measured now = measure_opened(&opened);
-        const bool is_at_end = kv_call_changes(call) && call->opcode != KV_CALL_SPOP;
+        const bool is_at_end = kv_op_is_write(op) && op->opcode != KV_OP_SPOP;
         if (wanted >= 0)
             count = smaller(count, now.count + cost_unknown(estimate));
         if (wanted < 0) {
             told = work_times(count, told_by_any(estimate, &now, 1));
         } else if (is_at_end && places_stay(estimate)) {
             const uint64_t size = smaller(count, now.count);
-            const uint64_t from = (call->options & KV_AT_RIGHT) != 0 ? now.count - size : 0;
+            const uint64_t from = (op->options & KV_AT_RIGHT) != 0 ? now.count - size : 0;
             told = told_at(&opened, (struct range){ from, size });
         } else {
             told = told_by_any(estimate, &now, count);
         }
     }
-    if (call->opcode == KV_CALL_SPOP)
+    if (op->opcode == KV_OP_SPOP)
         estimate->cost->work = count * WORK_CHANGE;
     tells(estimate, told);
 }
@@ -637,11 +637,11 @@ static uint64_t size_of_one(const struct estimate *estimate, int64_t place)
 }
 
 /* How many elements a range can have, whatever the length of the list is by then. */
-static uint64_t range_max(const struct kv_call *call, uint64_t count)
+static uint64_t range_max(const struct kv_op *op, uint64_t count)
 {
-    const int64_t from = call->numbers[0], to = call->numbers[1];
+    const int64_t from = op->numbers[0], to = op->numbers[1];
 
-    if (job_value_type(call) == KV_TYPE_SORTED_SET && (call->options & (KV_BY_SCORE | KV_BY_NAME)))
+    if (job_value_type(op) == KV_TYPE_SORTED_SET && (op->options & (KV_BY_SCORE | KV_BY_NAME)))
         return to < 0 ? count : smaller((uint64_t)to, count);
     if (from >= 0 && to < 0)
         return count - smaller((uint64_t)from, count);
@@ -655,8 +655,8 @@ static uint64_t range_max(const struct kv_call *call, uint64_t count)
 static uint64_t told_by_range(const struct estimate *estimate, const struct kv_argument *key)
 {
     const uint64_t grown = estimate->in_flight.grown;
-    struct kv_call call = *estimate->call;
-    const struct job job = { .call = &call };
+    struct kv_op op = *estimate->op;
+    const struct job job = { .op = &op };
     struct opened opened;
 
     open_key(estimate, key, &opened);
@@ -664,13 +664,13 @@ static uint64_t told_by_range(const struct estimate *estimate, const struct kv_a
     const bool is_sorted = opened.elements.type == KV_TYPE_SORTED_SET;
     if (places_stay(estimate))
         return told_at(&opened, is_sorted ? job_members(&job, &opened.elements)
-                                          : job_places(&call, (uint32_t)now.count));
+                                          : job_places(&op, (uint32_t)now.count));
     const uint64_t count = now.count + grown / COLLECTION_ELEMENT_BYTES;
-    const uint64_t told = told_by_any(estimate, &now, range_max(&call, count));
+    const uint64_t told = told_by_any(estimate, &now, range_max(&op, count));
     if (told <= SMALL_TOLD || !is_sorted || !job_has(&job, KV_BY_SCORE))
         return told;
-    call.numbers[0] = 0; /* without its limit */
-    call.numbers[1] = -1;
+    op.numbers[0] = 0; /* without its limit */
+    op.numbers[1] = -1;
     return smaller(told, told_at(&opened, job_members(&job, &opened.elements)) + 2 * grown);
 }
 
@@ -681,7 +681,7 @@ void cost_range(const struct estimate *estimate)
 
 void cost_one(const struct estimate *estimate)
 {
-    tells(estimate, size_of_one(estimate, estimate->call->numbers[0]));
+    tells(estimate, size_of_one(estimate, estimate->op->numbers[0]));
 }
 
 void cost_move_member(const struct estimate *estimate)
@@ -693,7 +693,7 @@ void cost_move_member(const struct estimate *estimate)
 void cost_move_one(const struct estimate *estimate)
 {
     const uint64_t size =
-        size_of_one(estimate, (estimate->call->options & KV_AT_RIGHT) != 0 ? -1 : 0);
+        size_of_one(estimate, (estimate->op->options & KV_AT_RIGHT) != 0 ? -1 : 0);
 
     cost_move_member(estimate);
     estimate->cost->work = size * WORK_BYTE;
@@ -709,7 +709,7 @@ void cost_pop_any(const struct estimate *estimate)
     struct estimate one = *estimate;
     size_t offset = 0;
 
-    while (kv_call_next(estimate->call, &offset, &one.key)) {
+    while (kv_op_next(estimate->op, &offset, &one.key)) {
         cost_pop(&one);
         tells(estimate, one.key.size + JOB_ANSWER_BYTES);
     }
@@ -730,7 +730,7 @@ void cost_remove_equal(const struct estimate *estimate)
 void cost_find_equal(const struct estimate *estimate)
 {
     const uint64_t count = cost_search(estimate);
-    const uint64_t wanted = (uint64_t)job_wanted(estimate->call);
+    const uint64_t wanted = (uint64_t)job_wanted(estimate->op);
 
     tells(estimate, (wanted == 0 ? count : smaller(wanted, count)) * JOB_ANSWER_BYTES);
 }
@@ -740,18 +740,18 @@ void cost_find_equal(const struct estimate *estimate)
 static void builds(const struct estimate *estimate, const struct measured *members,
                    uint32_t sources)
 {
-    const bool is_sorted = job_takes_type(estimate->call, KV_TYPE_SORTED_SET);
+    const bool is_sorted = job_takes_type(estimate->op, KV_TYPE_SORTED_SET);
     const uint64_t bytes = members->bytes + (is_sorted ? JOB_SCORE_BYTES * members->count : 0);
     const uint64_t pages =
         bytes + (members->longest < STRING_IN_PAGE_MAX ? bytes / 7 : bytes * 2 / 3);
 
     estimate->cost->grown = bytes + 32 * members->count + (is_sorted ? 2 * pages : pages) +
                             estimate->key.size + ITEM_BYTES + copies(estimate, sources) +
-                            (uint64_t)estimate->call->count * JOB_SOURCE_BYTES;
+                            (uint64_t)estimate->op->count * JOB_SOURCE_BYTES;
     if (!estimate->kv->store->limits.is_level_5) { /* nothing bounds its work later */
         const uint64_t unknown = estimate->in_flight.collection + estimate->in_flight.added;
         estimate->cost->work +=
-            work_times(estimate->call->count, unknown * (WORK_MEMBER / JOB_WEIGHT_BYTES));
+            work_times(estimate->op->count, unknown * (WORK_MEMBER / JOB_WEIGHT_BYTES));
     }
     estimate->cost->collection = bytes + JOB_WEIGHT_BYTES * members->count;
     leaves(estimate, COLLECTION_PACKED_MAX);
@@ -761,7 +761,7 @@ static void builds(const struct estimate *estimate, const struct measured *membe
 /* Writes under way may move any members into the range. */
 void cost_store_range(const struct estimate *estimate)
 {
-    const struct job job = { .call = estimate->call };
+    const struct job job = { .op = estimate->op };
     struct opened source;
 
     open_key(estimate, &estimate->second, &source);
@@ -799,14 +799,13 @@ struct combined {
 
 static struct combined measure_sets(const struct estimate *estimate, bool stores)
 {
-    const struct kv_call *call = estimate->call;
-    const uint32_t group =
-        call->opcode == KV_CALL_ZSTORE || call->opcode == KV_CALL_ZCOMBINE ? 2 : 1;
+    const struct kv_op *op = estimate->op;
+    const uint32_t group = op->opcode == KV_OP_ZSTORE || op->opcode == KV_OP_ZCOMBINE ? 2 : 1;
     struct combined sets = { .smallest.count = UINT64_MAX };
     struct kv_argument key;
     size_t at = 0;
 
-    for (uint32_t i = 0; kv_call_next(call, &at, &key); i++) {
+    for (uint32_t i = 0; kv_op_next(op, &at, &key); i++) {
         if (i % group != 0 || (stores && i == 0))
             continue;
         const struct measured set = measure(estimate, &key);
@@ -825,16 +824,16 @@ static struct combined measure_sets(const struct estimate *estimate, bool stores
  * difference, of the smallest for an intersection. */
 void cost_combine_sets(const struct estimate *estimate)
 {
-    const struct kv_call *call = estimate->call;
-    const bool stores = call->opcode == KV_CALL_SSTORE || call->opcode == KV_CALL_ZSTORE;
-    const bool counts = call->opcode == KV_CALL_SINTERCARD || call->opcode == KV_CALL_ZINTERCARD;
-    const int64_t how = counts ? KV_SETS_INTERSECT : call->numbers[0];
+    const struct kv_op *op = estimate->op;
+    const bool stores = op->opcode == KV_OP_SSTORE || op->opcode == KV_OP_ZSTORE;
+    const bool counts = op->opcode == KV_OP_SINTERCARD || op->opcode == KV_OP_ZINTERCARD;
+    const int64_t how = counts ? KV_SETS_INTERSECT : op->numbers[0];
     const struct combined sets = measure_sets(estimate, stores);
     const struct measured *visited = how == KV_SETS_UNITE       ? &sets.sum
                                      : how == KV_SETS_INTERSECT ? &sets.smallest
                                                                 : &sets.first;
     const uint32_t sources = how == KV_SETS_UNITE ? sets.count : 1;
-    const uint64_t besides = call->opcode == KV_CALL_SCOMBINE ? JOB_ANSWER_BYTES : ELEMENT_TOLD;
+    const uint64_t besides = op->opcode == KV_OP_SCOMBINE ? JOB_ANSWER_BYTES : ELEMENT_TOLD;
 
     estimate->cost->work = work_to_build(visited->count, visited->bytes) +
                            work_to_look(visited->count, visited->bytes, sets.count - sources);
@@ -850,17 +849,17 @@ void cost_combine_sets(const struct estimate *estimate)
 /* A bound on the answer that takes no look-up; UINT64_MAX: there is none. */
 static uint64_t told_at_a_glance(const struct store *store, const struct job *job)
 {
-    const uint64_t count = job->call->count + 1;
+    const uint64_t count = job->op->count + 1;
 
-    switch (job->call->opcode) {
-    case KV_CALL_GET_MANY:
+    switch (job->op->opcode) {
+    case KV_OP_MGET:
         return count * (store->value_size_max + JOB_ANSWER_BYTES);
-    case KV_CALL_HMGET:
+    case KV_OP_HMGET:
         return count * (store->element_size_max + JOB_ANSWER_BYTES);
-    case KV_CALL_HGETALL:
-    case KV_CALL_SMEMBERS:
-    case KV_CALL_LRANGE:
-    case KV_CALL_ZRANGE:
+    case KV_OP_HGETALL:
+    case KV_OP_SMEMBERS:
+    case KV_OP_LRANGE:
+    case KV_OP_ZRANGE:
         return weight_of(&job->first->item) * (ELEMENT_TOLD / JOB_WEIGHT_BYTES);
     default:
         return UINT64_MAX;
@@ -872,20 +871,20 @@ uint64_t cost_of_answer(const struct kv *kv, const struct job *job)
     struct kv_cost cost = { .told = told_at_a_glance(kv->store, job) };
 
     if (cost.told >= told_room(kv->store))
-        kv_call_cost(kv, job->call, &(struct kv_in_flight){ .is_exact = true }, &cost);
+        kv_op_cost(kv, job->op, &(struct kv_in_flight){ .is_exact = true }, &cost);
     return cost.told;
 }
 
 /* A database that was cleared needs new tables, and gives the old ones back after the entry. That is
  * not counted for the first call, because clearing is a way to make room. */
-void kv_cost_add(struct kv_cost *sum, const struct kv_call *call, const struct kv_cost *cost)
+void kv_cost_add(struct kv_cost *sum, const struct kv_op *op, const struct kv_cost *cost)
 {
     const bool is_first = sum->told == 0; /* each has an answer */
 
     if (cost->grown > 0)
         sum->uses_reserve = cost->uses_reserve && (sum->grown == 0 || sum->uses_reserve);
     sum->grown += cost->grown;
-    if (call->opcode == KV_CALL_CLEAR && !is_first)
+    if (op->opcode == KV_OP_FLUSHDB && !is_first)
         sum->grown += cost->work;
     sum->work += cost->work;
     sum->sources += cost->sources;
@@ -903,12 +902,12 @@ void kv_cost_add(struct kv_cost *sum, const struct kv_call *call, const struct k
 void cost_together(const struct estimate *estimate)
 {
     struct kv_cost *cost = estimate->cost, one;
-    struct kv_call inner;
+    struct kv_op inner;
     uint32_t count = 0;
     size_t offset;
 
-    job_together_start(estimate->call, &offset);
-    while (!cost_is_too_long(estimate, 0) && job_together_next(estimate->call, &offset, &inner)) {
+    job_together_start(estimate->op, &offset);
+    while (!cost_is_too_long(estimate, 0) && job_together_next(estimate->op, &offset, &inner)) {
         if (++count % STEP_CALLS == 0)
             memory_steps(&estimate->kv->items.pages->memory, STEP_CALLS);
         const struct kv_in_flight in_flight = {
@@ -920,7 +919,7 @@ void cost_together(const struct estimate *estimate)
             .added = estimate->in_flight.added + cost->added,
             .collection = estimate->in_flight.collection + cost->collection,
         };
-        kv_call_cost(estimate->kv, &inner, &in_flight, &one);
+        kv_op_cost(estimate->kv, &inner, &in_flight, &one);
         kv_cost_add(cost, &inner, &one);
     }
     tells(estimate, 0);

@@ -40,15 +40,15 @@ struct opcode {
     uint16_t options;
     uint16_t traits;
     job_cost *cost;
-    job_change *carry_out;                         /* NULL: the call changes nothing */
-    job_read *answer;                              /* for calls that may change nothing */
-    bool (*is_proper)(const struct kv_call *call); /* further checks; or NULL */
+    job_change *carry_out;                     /* NULL: the call changes nothing */
+    job_read *answer;                          /* for calls that may change nothing */
+    bool (*is_proper)(const struct kv_op *op); /* further checks; or NULL */
     /* Of a key that it writes: Redis's letter for the class, and the name (kv/store/notify.h). */
     const char *event;
 };
 
 #define MAKES_KEYS 1 /* kv_opcode_makes_keys() */
-#define COPIES 2     /* kv_call_copies() */
+#define COPIES 2     /* kv_op_copies() */
 #define AFTER_KEY 4
 /* The type that the values of all keys must have; without one of these, any. With KV_WITH_OLD among
  * its options, a call looks at the old value only if it has that option. */
@@ -73,78 +73,78 @@ struct opcode {
 #define ADD_MEMBERS (EXPIRE_IF | KV_COUNT_CHANGED | KV_ADD_SCORE)
 #define SET_OPTIONS (KV_IF_ABSENT | KV_IF_PRESENT | KV_WITH_OLD | KV_KEEP_EXPIRY | TIMES)
 
-static bool delete_is_proper(const struct kv_call *call)
+static bool delete_is_proper(const struct kv_op *op)
 {
-    return (call->options & KV_WITH_OLD) == 0 || call->count == 1;
+    return (op->options & KV_WITH_OLD) == 0 || op->count == 1;
 }
 
-static bool combination_is_proper(const struct kv_call *call)
+static bool combination_is_proper(const struct kv_op *op)
 {
-    return call->numbers[0] != KV_COMBINE_NOT || call->count == 2;
+    return op->numbers[0] != KV_COMBINE_NOT || op->count == 2;
 }
 
 /* Whether the second argument is one byte, 0 or 1. */
-static bool names_bit(const struct kv_call *call)
+static bool names_bit(const struct kv_op *op)
 {
     struct kv_argument bit = { 0 };
     size_t offset = 0;
 
-    (void)kv_call_next(call, &offset, &bit);
-    (void)kv_call_next(call, &offset, &bit);
+    (void)kv_op_next(op, &offset, &bit);
+    (void)kv_op_next(op, &offset, &bit);
     return bit.size == 1 && bit.bytes[0] <= 1;
 }
 
-static bool publish_is_proper(const struct kv_call *call)
+static bool publish_is_proper(const struct kv_op *op)
 {
     struct kv_argument channel = { 0 };
     size_t offset = 0;
 
-    return kv_call_next(call, &offset, &channel) && channel.size <= KV_CHANNEL_SIZE_MAX;
+    return kv_op_next(op, &offset, &channel) && channel.size <= KV_CHANNEL_SIZE_MAX;
 }
 
 /* Whether a match is wanted, and the third argument, if there is one, is a number. */
-static bool names_place(const struct kv_call *call)
+static bool names_place(const struct kv_op *op)
 {
     struct kv_argument argument = { 0 };
     size_t offset = 0;
 
-    while (kv_call_next(call, &offset, &argument))
+    while (kv_op_next(op, &offset, &argument))
         ;
-    return call->numbers[0] != 0 && (call->count < 3 || argument.size == 8);
+    return op->numbers[0] != 0 && (op->count < 3 || argument.size == 8);
 }
 
 /* Whether every second argument from `first` on is a score. */
-static bool has_scores(const struct kv_call *call, uint32_t first)
+static bool has_scores(const struct kv_op *op, uint32_t first)
 {
     struct kv_argument argument;
     size_t offset = 0;
 
-    for (uint32_t i = 0; kv_call_next(call, &offset, &argument); i++)
+    for (uint32_t i = 0; kv_op_next(op, &offset, &argument); i++)
         if (i >= first && (i - first) % 2 == 0 && (argument.size != 8 || !job_is_score(&argument)))
             return false;
     return true;
 }
 
-static bool scores_are_proper(const struct kv_call *call)
+static bool scores_are_proper(const struct kv_op *op)
 {
-    return has_scores(call, 1) && ((call->options & KV_ADD_SCORE) == 0 || call->count == 3);
+    return has_scores(op, 1) && ((op->options & KV_ADD_SCORE) == 0 || op->count == 3);
 }
 
-static bool weights_are_proper(const struct kv_call *call)
+static bool weights_are_proper(const struct kv_op *op)
 {
-    return has_scores(call, call->opcode == KV_CALL_ZSTORE ? 3 : 1);
+    return has_scores(op, op->opcode == KV_OP_ZSTORE ? 3 : 1);
 }
 
 /* The last two arguments are the bounds of a range of a sorted set. */
-static bool range_is_proper(const struct kv_call *call)
+static bool range_is_proper(const struct kv_op *op)
 {
-    const uint32_t kind = call->options & (KV_BY_SCORE | KV_BY_NAME);
+    const uint32_t kind = op->options & (KV_BY_SCORE | KV_BY_NAME);
     struct kv_argument argument;
     size_t offset = 0;
     bool is_proper = kind != (KV_BY_SCORE | KV_BY_NAME);
 
-    for (uint32_t i = 0; kv_call_next(call, &offset, &argument); i++) {
-        if (i + 2 < call->count)
+    for (uint32_t i = 0; kv_op_next(op, &offset, &argument); i++) {
+        if (i + 2 < op->count)
             continue;
         if (kind == 0)
             is_proper = is_proper && argument.size == 0;
@@ -179,13 +179,13 @@ static bool stream_argument_fits(char kind, uint32_t size)
 
 /* Whether the arguments are what `kinds` says. After the last kind come more of it, or, if the call
  * is about several keys, all of them again. */
-static bool stream_arguments_fit(const struct kv_call *call, const char *kinds, bool has_keys)
+static bool stream_arguments_fit(const struct kv_op *op, const char *kinds, bool has_keys)
 {
     const uint32_t count = (uint32_t)strlen(kinds);
     struct kv_argument argument;
     size_t offset = 0;
 
-    for (uint32_t i = 0; kv_call_next(call, &offset, &argument); i++) {
+    for (uint32_t i = 0; kv_op_next(op, &offset, &argument); i++) {
         const uint32_t kind = has_keys ? i % count : i < count ? i : count - 1;
         if (!stream_argument_fits(kinds[kind], argument.size))
             return false;
@@ -193,94 +193,93 @@ static bool stream_arguments_fit(const struct kv_call *call, const char *kinds, 
     return true;
 }
 
-static bool stream_is_called(const struct kv_call *call)
+static bool stream_is_called(const struct kv_op *op)
 {
-    switch (call->opcode) {
-    case KV_CALL_XADD:
-        return stream_arguments_fit(call, "kat*", false);
-    case KV_CALL_XTRIM:
-        return stream_arguments_fit(call, "kt", false);
-    case KV_CALL_XSETID:
-        return stream_arguments_fit(call, "kdt", false);
-    case KV_CALL_XGROUP:
-        return stream_arguments_fit(call, call->numbers[0] <= KV_GROUP_SET_ID ? "knt" : "knn",
-                                    false);
-    case KV_CALL_XREADGROUP:
-        return stream_arguments_fit(call, "ktnn", true);
-    case KV_CALL_XACK:
-        return stream_arguments_fit(call, "knd", false);
-    case KV_CALL_XCLAIM:
-        return stream_arguments_fit(call, "knnsd", false);
-    case KV_CALL_XAUTOCLAIM:
-        return stream_arguments_fit(call, "knnd", false);
-    case KV_CALL_XREAD:
-        return stream_arguments_fit(call, "kr", true);
-    case KV_CALL_XINFO:
-        return (call->numbers[0] >= KV_INFO_CONSUMERS) == (call->count == 2) &&
-               stream_arguments_fit(call, "kn", false);
-    case KV_CALL_XPENDING:
-        return call->count != 3 && stream_arguments_fit(call, "knddn", false);
+    switch (op->opcode) {
+    case KV_OP_XADD:
+        return stream_arguments_fit(op, "kat*", false);
+    case KV_OP_XTRIM:
+        return stream_arguments_fit(op, "kt", false);
+    case KV_OP_XSETID:
+        return stream_arguments_fit(op, "kdt", false);
+    case KV_OP_XGROUP:
+        return stream_arguments_fit(op, op->numbers[0] <= KV_GROUP_SET_ID ? "knt" : "knn", false);
+    case KV_OP_XREADGROUP:
+        return stream_arguments_fit(op, "ktnn", true);
+    case KV_OP_XACK:
+        return stream_arguments_fit(op, "knd", false);
+    case KV_OP_XCLAIM:
+        return stream_arguments_fit(op, "knnsd", false);
+    case KV_OP_XAUTOCLAIM:
+        return stream_arguments_fit(op, "knnd", false);
+    case KV_OP_XREAD:
+        return stream_arguments_fit(op, "kr", true);
+    case KV_OP_XINFO:
+        return (op->numbers[0] >= KV_INFO_CONSUMERS) == (op->count == 2) &&
+               stream_arguments_fit(op, "kn", false);
+    case KV_OP_XPENDING:
+        return op->count != 3 && stream_arguments_fit(op, "knddn", false);
     default: /* XDEL, XRANGE */
-        return stream_arguments_fit(call, "kd", false);
+        return stream_arguments_fit(op, "kd", false);
     }
 }
 
 /* One place for each opcode; those of reads begin in the middle. */
 #define READS (KV_OPCODE_PLACES / 2)
-#define CHANGE(opcode) [KV_CALL_##opcode]
-#define READ(opcode) [KV_CALL_##opcode - KV_CALL_GET + READS]
+#define CHANGE(opcode) [KV_OP_##opcode]
+#define READ(opcode) [KV_OP_##opcode - KV_OP_GET + READS]
 
 /* clang-format off */
 static const struct opcode opcodes[KV_OPCODE_PLACES] = {
     /* name, level, group, keys, groups: least, most, numbers, options, traits, cost, work */
     CHANGE(SET)           = { "set", 3, 2, 1, 1, 1, { TIME }, SET_OPTIONS, MAKES_KEYS | OF_STRINGS,
                               cost_set, .carry_out = job_set, .event = "$set" },
-    CHANGE(SET_MANY)      = { "mset", 3, 2, 1, 1, MANY, { 0 }, KV_IF_ABSENT, MAKES_KEYS, cost_set,
+    CHANGE(MSET)      = { "mset", 3, 2, 1, 1, MANY, { 0 }, KV_IF_ABSENT, MAKES_KEYS, cost_set,
                               .carry_out = job_set_many, .event = "$set" },
-    CHANGE(DELETE)        = { "del", 3, 1, 1, 1, MANY, { 0 }, KV_WITH_OLD, OF_STRINGS, cost_delete,
+    CHANGE(DEL)        = { "del", 3, 1, 1, 1, MANY, { 0 }, KV_WITH_OLD, OF_STRINGS, cost_delete,
                               .carry_out = job_delete, .is_proper = delete_is_proper },
     CHANGE(APPEND)        = { "append", 3, 2, 1, 1, 1, { 0 }, KV_IN_PARTS, MAKES_KEYS | OF_STRINGS,
                               cost_append, .carry_out = job_append, .event = "$append" },
-    CHANGE(SET_RANGE)     = { "setrange", 3, 2, 1, 1, 1, { COUNT }, KV_IN_PARTS,
+    CHANGE(SETRANGE)     = { "setrange", 3, 2, 1, 1, 1, { COUNT }, KV_IN_PARTS,
                               MAKES_KEYS | OF_STRINGS, cost_set_range, .carry_out = job_set_range,
                               .event = "$setrange" },
-    CHANGE(ADD)           = { "incrby", 3, 1, 1, 1, 1, { ANY }, 0, MAKES_KEYS | OF_STRINGS,
+    CHANGE(INCRBY)           = { "incrby", 3, 1, 1, 1, 1, { ANY }, 0, MAKES_KEYS | OF_STRINGS,
                               cost_add, .carry_out = job_add, .event = "$incrby" },
-    CHANGE(ADD_DECIMAL)   = { "incrbyfloat", 3, 2, 1, 1, 1, { 0 }, 0, MAKES_KEYS | OF_STRINGS,
+    CHANGE(INCRBYFLOAT)   = { "incrbyfloat", 3, 2, 1, 1, 1, { 0 }, 0, MAKES_KEYS | OF_STRINGS,
                               cost_add, .carry_out = job_add_decimal, .event = "$incrbyfloat" },
     CHANGE(EXPIRE)        = { "expire", 3, 1, 1, 1, 1, { A_TIME }, EXPIRE_IF | TIMES, 0,
                               cost_expire, .carry_out = job_expire, .event = "gexpire" },
     CHANGE(PERSIST)       = { "persist", 3, 1, 1, 1, 1, { 0 }, 0, 0, cost_expire,
                               .carry_out = job_persist, .event = "gpersist" },
-    CHANGE(GET_EXPIRE)    = { "getex", 3, 1, 1, 1, 1, { A_TIME }, TIMES | KV_AT_NEVER, OF_STRINGS,
+    CHANGE(GETEX)    = { "getex", 3, 1, 1, 1, 1, { A_TIME }, TIMES | KV_AT_NEVER, OF_STRINGS,
                               cost_get_expire, .carry_out = job_get_expire, .event = "gexpire" },
     CHANGE(RENAME)        = { "rename", 3, 2, 2, 1, 1, { 0 }, KV_IF_ABSENT, 0, cost_rename,
                               .carry_out = job_rename, .event = "grename_to" },
     CHANGE(COPY)          = { "copy", 3, 2, 2, 1, 1, { TO_DATABASE }, KV_IF_ABSENT | KV_TO_GIVEN,
                               MAKES_KEYS | COPIES, cost_copy, .carry_out = job_copy,
                               .event = "gcopy_to" },
-    CHANGE(SET_BIT)       = { "setbit", 3, 1, 1, 1, 1, { COUNT, BIT }, KV_IN_PARTS,
+    CHANGE(SETBIT)       = { "setbit", 3, 1, 1, 1, 1, { COUNT, BIT }, KV_IN_PARTS,
                               MAKES_KEYS | OF_STRINGS, cost_set_bit, .carry_out = job_set_bit,
                               .event = "$setbit" },
-    CHANGE(CLEAR)         = { "flushall", 3, 1, 0, 0, 0, { BIT }, 0, 0, cost_clear,
+    CHANGE(FLUSHDB)         = { "flushall", 3, 1, 0, 0, 0, { BIT }, 0, 0, cost_clear,
                               .carry_out = job_clear },
-    CHANGE(SET_VERSION)   = { "cas", 3, 2, 1, 1, 1, { TIME, COUNT }, TIMES, MAKES_KEYS, cost_set,
+    CHANGE(CAS)   = { "cas", 3, 2, 1, 1, 1, { TIME, COUNT }, TIMES, MAKES_KEYS, cost_set,
                               .carry_out = job_set_version, .event = "$set" },
-    CHANGE(TOGETHER)      = { "exec", 3, 1, 0, 0, MANY, { COUNT }, 0, TELLS_MUCH, cost_together,
+    CHANGE(MULTI)      = { "exec", 3, 1, 0, 0, MANY, { COUNT }, 0, TELLS_MUCH, cost_together,
                               .carry_out = job_together, .answer = job_together_read },
     CHANGE(SET_UNIX_TIME) = { NULL, 3, 1, 0, 0, 0, { ANY }, 0, 0, cost_small,
                               .carry_out = job_set_unix_time },
-    CHANGE(COMBINE_BITS)  = { "bitop", 3, 1, 1, 2, MANY, { CHOICE }, 0,
+    CHANGE(BITOP)  = { "bitop", 3, 1, 1, 2, MANY, { CHOICE }, 0,
                               MAKES_KEYS | COPIES | TO_ANY | OF_STRINGS, cost_combine,
                               .carry_out = job_combine_bits, .is_proper = combination_is_proper,
                               .event = "$set" },
-    CHANGE(CHANGE_FIELDS) = { "bitfield", 3, 1, 1, 0, MANY, { 0 }, KV_IN_PARTS,
+    CHANGE(BITFIELD) = { "bitfield", 3, 1, 1, 0, MANY, { 0 }, KV_IN_PARTS,
                               MAKES_KEYS | AFTER_KEY | OF_STRINGS, cost_change_fields,
                               .carry_out = job_change_fields, .is_proper = job_fields_are_proper,
                               .event = "$setbit" },
     CHANGE(MOVE)          = { "move", 4, 2, 2, 1, 1, { DATABASE }, 0, 0, cost_rename,
                               .carry_out = job_move, .event = "gmove_to" },
-    CHANGE(SWAP)          = { "swapdb", 4, 1, 0, 0, 0, { DATABASE, DATABASE }, 0, 0, cost_swap,
+    CHANGE(SWAPDB)          = { "swapdb", 4, 1, 0, 0, 0, { DATABASE, DATABASE }, 0, 0, cost_swap,
                               .carry_out = job_swap },
     CHANGE(PUBLISH)       = { "publish", 4, 2, 0, 1, 1, { BIT }, 0, 0, cost_small,
                               .carry_out = job_publish, .is_proper = publish_is_proper },
@@ -384,51 +383,51 @@ static const struct opcode opcodes[KV_OPCODE_PLACES] = {
                               TELLS_MUCH | AFTER_KEY | OF_STREAMS, cost_claim,
                               .carry_out = job_claim_idle, .is_proper = stream_is_called,
                               .event = "\0xautoclaim" },
-    CHANGE(SET_USER)      = { "acl_setuser", 4, 1, 0, 1, KV_USER_WORDS_MAX + 1, { 0 }, 0, OF_USERS,
+    CHANGE(ACL_SETUSER)      = { "acl_setuser", 4, 1, 0, 1, KV_USER_WORDS_MAX + 1, { 0 }, 0, OF_USERS,
                               cost_users, .carry_out = job_set_user,
                               .is_proper = job_users_are_proper },
-    CHANGE(DELETE_USERS)  = { "acl_deluser", 4, 1, 0, 1, KV_USER_WORDS_MAX, { 0 }, KV_KEEP_DEFAULT,
+    CHANGE(ACL_DELUSER)  = { "acl_deluser", 4, 1, 0, 1, KV_USER_WORDS_MAX, { 0 }, KV_KEEP_DEFAULT,
                               OF_USERS, cost_users, .carry_out = job_delete_users,
                               .is_proper = job_users_are_proper },
 
     READ(GET)         = { "get", 3, 1, 1, 1, 1, { 0 }, 0, OF_STRINGS, cost_get, .answer = job_get },
-    READ(GET_MANY)    = { "mget", 3, 1, 1, 1, MANY, { 0 }, 0, TELLS_MUCH, cost_get,
+    READ(MGET)    = { "mget", 3, 1, 1, 1, MANY, { 0 }, 0, TELLS_MUCH, cost_get,
                           .answer = job_get_many },
-    READ(LENGTH)      = { "strlen", 3, 1, 1, 1, 1, { 0 }, 0, OF_STRINGS, cost_small,
+    READ(STRLEN)      = { "strlen", 3, 1, 1, 1, 1, { 0 }, 0, OF_STRINGS, cost_small,
                           .answer = job_length },
-    READ(GET_RANGE)   = { "getrange", 3, 1, 1, 1, 1, { ANY, ANY }, 0, OF_STRINGS, cost_get,
+    READ(GETRANGE)   = { "getrange", 3, 1, 1, 1, 1, { ANY, ANY }, 0, OF_STRINGS, cost_get,
                           .answer = job_get_range },
     READ(EXISTS)      = { "exists", 3, 1, 1, 1, MANY, { 0 }, 0, 0, cost_small,
                           .answer = job_exists },
-    READ(EXPIRY)      = { "ttl", 3, 1, 1, 1, 1, { 0 }, KV_AT_UNIX | KV_IN_SECONDS, 0, cost_small,
+    READ(TTL)      = { "ttl", 3, 1, 1, 1, 1, { 0 }, KV_AT_UNIX | KV_IN_SECONDS, 0, cost_small,
                           .answer = job_expiry },
     READ(TYPE)        = { "type", 3, 1, 1, 1, 1, { 0 }, 0, 0, cost_small, .answer = job_type },
-    READ(GET_BIT)     = { "getbit", 3, 1, 1, 1, 1, { COUNT }, 0, OF_STRINGS, cost_small,
+    READ(GETBIT)     = { "getbit", 3, 1, 1, 1, 1, { COUNT }, 0, OF_STRINGS, cost_small,
                           .answer = job_get_bit },
-    READ(COUNT_BITS)  = { "bitcount", 3, 1, 1, 1, 1, { ANY, ANY }, KV_IN_BITS, OF_STRINGS,
+    READ(BITCOUNT)  = { "bitcount", 3, 1, 1, 1, 1, { ANY, ANY }, KV_IN_BITS, OF_STRINGS,
                           cost_pass, .answer = job_count_bits },
-    READ(FIND_BIT)    = { "bitpos", 3, 2, 1, 1, 1, { ANY, ANY }, KV_IN_BITS | KV_TO_GIVEN,
+    READ(BITPOS)    = { "bitpos", 3, 2, 1, 1, 1, { ANY, ANY }, KV_IN_BITS | KV_TO_GIVEN,
                           OF_STRINGS, cost_pass, .answer = job_find_bit, .is_proper = names_bit },
-    READ(KEYS)        = { "dbsize", 3, 1, 0, 0, 0, { 0 }, 0, 0, cost_small, .answer = job_keys },
-    READ(RANDOM)      = { "randomkey", 3, 1, 0, 0, 0, { ANY }, 0, 0, cost_random,
+    READ(DBSIZE)        = { "dbsize", 3, 1, 0, 0, 0, { 0 }, 0, 0, cost_small, .answer = job_keys },
+    READ(RANDOMKEY)      = { "randomkey", 3, 1, 0, 0, 0, { ANY }, 0, 0, cost_random,
                           .answer = job_random },
     READ(SCAN)        = { "scan", 3, 1, 0, 0, MANY, { COUNT, COUNT },
                           KV_NO_STRINGS | KV_OF_ANY_TYPE, 0, cost_scan, .answer = job_scan },
-    READ(FIND)        = { "keys", 3, 1, 0, 1, MANY, { 0 }, 0, 0, cost_find,
+    READ(KEYS)        = { "keys", 3, 1, 0, 1, MANY, { 0 }, 0, 0, cost_find,
                           .answer = job_find_keys },
-    READ(VERSION)     = { "watch", 3, 1, 1, 1, MANY, { 0 }, 0, 0, cost_numbers,
+    READ(WATCH)     = { "watch", 3, 1, 1, 1, MANY, { 0 }, 0, 0, cost_numbers,
                           .answer = job_version },
     READ(GET_VERSION) = { "getm", 3, 1, 1, 1, 1, { 0 }, 0, OF_STRINGS, cost_get,
                           .answer = job_get_version },
-    READ(MEMORY)      = { "memory", 3, 1, 1, 1, 1, { 0 }, 0, 0, cost_small, .answer = job_memory },
-    READ(SAY)         = { NULL, 3, 1, 0, 1, 1, { 0 }, KV_AS_WORD | KV_AS_ERROR, 0, cost_small,
+    READ(MEMORY_USAGE)      = { "memory", 3, 1, 1, 1, 1, { 0 }, 0, 0, cost_small, .answer = job_memory },
+    READ(LITERAL)         = { NULL, 3, 1, 0, 1, 1, { 0 }, KV_AS_WORD | KV_AS_ERROR, 0, cost_small,
                           .answer = job_say },
-    READ(ENCODING)    = { "object", 3, 1, 1, 1, 1, { 0 }, 0, 0, cost_small,
+    READ(OBJECT_ENCODING)    = { "object", 3, 1, 1, 1, 1, { 0 }, 0, 0, cost_small,
                           .answer = job_encoding },
-    READ(GET_FIELDS)  = { "bitfield_ro", 3, 1, 1, 0, MANY, { 0 }, 0, AFTER_KEY | OF_STRINGS,
+    READ(BITFIELD_RO)  = { "bitfield_ro", 3, 1, 1, 0, MANY, { 0 }, 0, AFTER_KEY | OF_STRINGS,
                           cost_numbers, .answer = job_get_fields,
                           .is_proper = job_fields_are_proper },
-    READ(COMMON)      = { "lcs", 3, 2, 2, 1, 1, { COUNT, CHOICE }, 0, OF_STRINGS, cost_common,
+    READ(LCS)      = { "lcs", 3, 2, 2, 1, 1, { COUNT, CHOICE }, 0, OF_STRINGS, cost_common,
                           .answer = job_common },
     READ(HGET)        = { "hget", 4, 1, 1, 1, 1, { 0 }, 0, AFTER_KEY | OF_HASHES, cost_get_values,
                           .answer = job_get_value },
@@ -516,9 +515,9 @@ static const struct opcode opcodes[KV_OPCODE_PLACES] = {
 
 uint8_t kv_opcode_place(uint32_t opcode)
 {
-    uint32_t place = opcode < KV_CALL_GET ? opcode : opcode - KV_CALL_GET + READS;
+    uint32_t place = opcode < KV_OP_GET ? opcode : opcode - KV_OP_GET + READS;
     bool is_known =
-        place < (opcode < KV_CALL_GET ? READS : KV_OPCODE_PLACES) && opcodes[place].group != 0;
+        place < (opcode < KV_OP_GET ? READS : KV_OPCODE_PLACES) && opcodes[place].group != 0;
 
     return is_known ? (uint8_t)place : 0;
 }
@@ -549,14 +548,14 @@ static const struct opcode *find_opcode(uint32_t opcode)
     return &opcodes[kv_opcode_place(opcode)];
 }
 
-bool job_takes_type(const struct kv_call *call, enum kv_type type)
+bool job_takes_type(const struct kv_op *op, enum kv_type type)
 {
-    return (find_opcode(call->opcode)->traits & OF_TYPE(type)) != 0;
+    return (find_opcode(op->opcode)->traits & OF_TYPE(type)) != 0;
 }
 
-enum kv_type job_value_type(const struct kv_call *call)
+enum kv_type job_value_type(const struct kv_op *op)
 {
-    return (enum kv_type)__builtin_ctz(find_opcode(call->opcode)->traits >> 8);
+    return (enum kv_type)__builtin_ctz(find_opcode(op->opcode)->traits >> 8);
 }
 
 /* -- Whether a call is proper ------------------------------------------------------------------ */
@@ -614,55 +613,55 @@ static bool number_fits(enum number kind, uint32_t options, int64_t number)
 
 /* Whether the number of arguments matches `count` and the opcode, and all keys among them are short
  * enough. */
-static bool arguments_fit(const struct opcode *opcode, const struct kv_call *call,
+static bool arguments_fit(const struct opcode *opcode, const struct kv_op *op,
                           const struct kv_breath *breath)
 {
-    const uint32_t grouped = call->count - ((opcode->traits & AFTER_KEY) != 0);
+    const uint32_t grouped = op->count - ((opcode->traits & AFTER_KEY) != 0);
     struct kv_argument argument;
     size_t offset = 0, due = KV_BREATH_BYTES;
     uint32_t i = 0;
 
-    if (kv_call_size(call) > KV_CALL_SIZE_MAX || grouped > call->count ||
-        grouped % opcode->group != 0 || grouped / opcode->group < opcode->groups_min ||
+    if (kv_op_size(op) > KV_OP_SIZE_MAX || grouped > op->count || grouped % opcode->group != 0 ||
+        grouped / opcode->group < opcode->groups_min ||
         grouped / opcode->group > opcode->groups_max)
         return false;
-    for (; kv_call_next(call, &offset, &argument); i++) {
+    for (; kv_op_next(op, &offset, &argument); i++) {
         if (argument.size > KV_KEY_SIZE_MAX && is_key(opcode, i))
             return false;
         job_breathe_at(breath, offset, &due);
     }
-    return i == call->count && offset == call->arguments_size;
+    return i == op->count && offset == op->arguments_size;
 }
 
-bool kv_call_check(const struct kv_call *call, const struct kv_breath *breath)
+bool kv_op_check(const struct kv_op *op, const struct kv_breath *breath)
 {
-    const struct opcode *opcode = find_opcode(call->opcode);
+    const struct opcode *opcode = find_opcode(op->opcode);
 
-    return opcode->group != 0 && call->value_max <= KV_VALUE_SIZE_MAX &&
-           call->database < KV_DATABASES && options_fit(opcode, call->options) &&
-           number_fits(opcode->numbers[0], call->options, call->numbers[0]) &&
-           number_fits(opcode->numbers[1], call->options, call->numbers[1]) &&
-           arguments_fit(opcode, call, breath) &&
-           (opcode->is_proper == NULL || opcode->is_proper(call)) &&
-           (call->opcode != KV_CALL_TOGETHER || job_together_is_proper(call, breath));
+    return opcode->group != 0 && op->value_max <= KV_VALUE_SIZE_MAX &&
+           op->database < KV_DATABASES && options_fit(opcode, op->options) &&
+           number_fits(opcode->numbers[0], op->options, op->numbers[0]) &&
+           number_fits(opcode->numbers[1], op->options, op->numbers[1]) &&
+           arguments_fit(opcode, op, breath) &&
+           (opcode->is_proper == NULL || opcode->is_proper(op)) &&
+           (op->opcode != KV_OP_MULTI || job_together_is_proper(op, breath));
 }
 
-bool kv_call_changes(const struct kv_call *call)
+bool kv_op_is_write(const struct kv_op *op)
 {
-    return call->opcode == KV_CALL_TOGETHER ? job_together_changes(call)
-                                            : find_opcode(call->opcode)->carry_out != NULL;
+    return op->opcode == KV_OP_MULTI ? job_together_changes(op)
+                                     : find_opcode(op->opcode)->carry_out != NULL;
 }
 
-bool kv_call_copies(const struct kv_call *call)
+bool kv_op_copies(const struct kv_op *op)
 {
-    struct kv_call inner;
+    struct kv_op inner;
     size_t offset;
 
-    if (call->opcode != KV_CALL_TOGETHER)
-        return (find_opcode(call->opcode)->traits & COPIES) != 0;
-    job_together_start(call, &offset);
-    while (job_together_next(call, &offset, &inner))
-        if (kv_call_copies(&inner))
+    if (op->opcode != KV_OP_MULTI)
+        return (find_opcode(op->opcode)->traits & COPIES) != 0;
+    job_together_start(op, &offset);
+    while (job_together_next(op, &offset, &inner))
+        if (kv_op_copies(&inner))
             return true;
     return false;
 }
@@ -677,96 +676,96 @@ size_t kv_argument_encode(const struct kv_argument *argument, uint8_t *bytes)
     return kv_argument_size(argument->size);
 }
 
-void kv_call_encode_arguments(const struct kv_call *call, uint8_t *bytes)
+void kv_op_encode_arguments(const struct kv_op *op, uint8_t *bytes)
 {
-    if (call->arguments == NULL) {
-        for (size_t i = 0, at = 0; at < call->arguments_size; i++)
-            at += kv_argument_encode(&call->pair[i], bytes + at);
-    } else if (call->arguments != bytes && call->arguments_size > 0) {
-        memcpy(bytes, call->arguments, call->arguments_size);
+    if (op->arguments == NULL) {
+        for (size_t i = 0, at = 0; at < op->arguments_size; i++)
+            at += kv_argument_encode(&op->pair[i], bytes + at);
+    } else if (op->arguments != bytes && op->arguments_size > 0) {
+        memcpy(bytes, op->arguments, op->arguments_size);
     }
 }
 
-void kv_call_encode(const struct kv_call *call, uint8_t *bytes)
+void kv_op_encode(const struct kv_op *op, uint8_t *bytes)
 {
-    bytes_store(bytes, 2, call->opcode);
-    bytes_store(bytes + 2, 2, call->options);
-    bytes_store(bytes + 4, 4, call->value_max);
-    bytes_store(bytes + 8, 8, (uint64_t)call->numbers[0]);
-    bytes_store(bytes + 16, 8, (uint64_t)call->numbers[1]);
-    bytes_store(bytes + 24, 4, call->count);
-    bytes_store(bytes + 28, 4, call->database);
-    kv_call_encode_arguments(call, bytes + KV_CALL_HEADER_SIZE);
+    bytes_store(bytes, 2, op->opcode);
+    bytes_store(bytes + 2, 2, op->options);
+    bytes_store(bytes + 4, 4, op->value_max);
+    bytes_store(bytes + 8, 8, (uint64_t)op->numbers[0]);
+    bytes_store(bytes + 16, 8, (uint64_t)op->numbers[1]);
+    bytes_store(bytes + 24, 4, op->count);
+    bytes_store(bytes + 28, 4, op->database);
+    kv_op_encode_arguments(op, bytes + KV_OP_HEADER_SIZE);
 }
 
-void kv_call_encode_argument(const struct kv_call *call, uint8_t *bytes)
+void kv_op_encode_argument(const struct kv_op *op, uint8_t *bytes)
 {
-    bytes_store(bytes, 4, kv_call_size(call));
-    kv_call_encode(call, bytes + 4);
+    bytes_store(bytes, 4, kv_op_size(op));
+    kv_op_encode(op, bytes + 4);
 }
 
-bool job_parse(const uint8_t *bytes, size_t size, struct kv_call *call)
+bool job_parse(const uint8_t *bytes, size_t size, struct kv_op *op)
 {
-    if (size < KV_CALL_HEADER_SIZE)
+    if (size < KV_OP_HEADER_SIZE)
         return false;
-    *call = (struct kv_call){
+    *op = (struct kv_op){
         .opcode = (enum kv_opcode)bytes_load(bytes, 2),
         .options = (uint16_t)bytes_load(bytes + 2, 2),
         .value_max = (uint32_t)bytes_load(bytes + 4, 4),
         .numbers = { (int64_t)bytes_load(bytes + 8, 8), (int64_t)bytes_load(bytes + 16, 8) },
         .count = (uint32_t)bytes_load(bytes + 24, 4),
         .database = (uint32_t)bytes_load(bytes + 28, 4),
-        .arguments = bytes + KV_CALL_HEADER_SIZE,
-        .arguments_size = size - KV_CALL_HEADER_SIZE,
+        .arguments = bytes + KV_OP_HEADER_SIZE,
+        .arguments_size = size - KV_OP_HEADER_SIZE,
     };
     return true;
 }
 
-bool kv_call_parse(const uint8_t *bytes, size_t size, struct kv_call *call)
+bool kv_op_parse(const uint8_t *bytes, size_t size, struct kv_op *op)
 {
     struct kv_argument argument;
     size_t offset = 0;
     uint32_t count = 0;
 
-    if (!job_parse(bytes, size, call) || call->database >= KV_DATABASES)
+    if (!job_parse(bytes, size, op) || op->database >= KV_DATABASES)
         return false;
-    while (kv_call_next(call, &offset, &argument))
+    while (kv_op_next(op, &offset, &argument))
         count++;
-    return count == call->count && offset == call->arguments_size;
+    return count == op->count && offset == op->arguments_size;
 }
 
-bool kv_call_decode(const uint8_t *bytes, size_t size, struct kv_call *call)
+bool kv_op_decode(const uint8_t *bytes, size_t size, struct kv_op *op)
 {
-    struct kv_call found;
-    if (!job_parse(bytes, size, &found) || !kv_call_is_proper(&found))
+    struct kv_op found;
+    if (!job_parse(bytes, size, &found) || !kv_op_is_valid(&found))
         return false;
-    *call = found;
+    *op = found;
     return true;
 }
 
-void kv_call_read(const uint8_t *bytes, size_t size, struct kv_call *call)
+void kv_op_read(const uint8_t *bytes, size_t size, struct kv_op *op)
 {
-    bool is_whole = job_parse(bytes, size, call);
+    bool is_whole = job_parse(bytes, size, op);
     assert(is_whole);
 }
 
-bool kv_call_has_key_at(const struct kv_call *call, uint32_t i)
+bool kv_op_has_key_at(const struct kv_op *op, uint32_t i)
 {
-    return is_key(find_opcode(call->opcode), i);
+    return is_key(find_opcode(op->opcode), i);
 }
 
-uint32_t job_database(const struct kv_call *call, uint32_t i)
+uint32_t job_database(const struct kv_op *op, uint32_t i)
 {
-    bool leaves = call->opcode == KV_CALL_MOVE ||
-                  (call->opcode == KV_CALL_COPY && (call->options & KV_TO_GIVEN) != 0);
+    bool leaves =
+        op->opcode == KV_OP_MOVE || (op->opcode == KV_OP_COPY && (op->options & KV_TO_GIVEN) != 0);
 
-    return leaves && i == 1 ? (uint32_t)call->numbers[0] : call->database;
+    return leaves && i == 1 ? (uint32_t)op->numbers[0] : op->database;
 }
 
-struct kv_key kv_call_key(const uint8_t *bytes)
+struct kv_key kv_op_key(const uint8_t *bytes)
 {
     const struct opcode *opcode = find_opcode((uint32_t)bytes_load(bytes, 2));
-    const uint8_t *first = bytes + KV_CALL_HEADER_SIZE;
+    const uint8_t *first = bytes + KV_OP_HEADER_SIZE;
 
     assert(opcode->group != 0);
     if (opcode->keys == 0)
@@ -793,7 +792,7 @@ static bool types_fit(const struct kv *kv, const struct opcode *opcode, struct j
 
     if (opcode->traits < OF_STRINGS || !needs_value)
         return true;
-    for (uint32_t i = 0; kv_call_next(job->call, &offset, &key); i++) {
+    for (uint32_t i = 0; kv_op_next(job->op, &offset, &key); i++) {
         if ((opcode->traits & AFTER_KEY) != 0 && i > 0)
             return true;
         if (!is_key(opcode, i))
@@ -822,16 +821,16 @@ static bool types_fit(const struct kv *kv, const struct opcode *opcode, struct j
     return true;
 }
 
-const char *job_event(const struct kv_call *call)
+const char *job_event(const struct kv_op *op)
 {
-    return find_opcode(call->opcode)->event;
+    return find_opcode(op->opcode)->event;
 }
 
-void kv_call(struct kv *kv, const struct kv_call *call, const struct kv_listener *listener)
+void kv_op_apply(struct kv *kv, const struct kv_op *op, const struct kv_listener *listener)
 {
-    struct kv *database = kv_database_of(kv, call->database);
-    struct job job = { call, listener, kv->store->clock_ms, NULL };
-    const struct opcode *opcode = find_opcode(call->opcode);
+    struct kv *database = kv_database_of(kv, op->database);
+    struct job job = { op, listener, kv->store->clock_ms, NULL };
+    const struct opcode *opcode = find_opcode(op->opcode);
     struct found first;
 
     assert(!kv->store->is_loading);
@@ -839,16 +838,16 @@ void kv_call(struct kv *kv, const struct kv_call *call, const struct kv_listener
     if (listener != NULL && opcode->carry_out != NULL && (opcode->traits & TELLS_MUCH) != 0 &&
         !told_is_counted(kv->store)) {
         const struct kv_listener counting = told_begin(kv->store, listener);
-        kv_call(kv, call, &counting);
+        kv_op_apply(kv, op, &counting);
         told_end(kv->store);
         return;
     }
     struct pages *pages = database->items.pages;
     const uint64_t pages_bytes = pages->memory.bytes;
     if (kv_is_observed(kv->store))
-        kv->store->observed = call;
+        kv->store->observed = op;
     if (opcode->carry_out == NULL && listener != NULL)
-        kv_ask(kv, call, kv->store->clock_ms, listener);
+        kv_ask(kv, op, kv->store->clock_ms, listener);
     else if (opcode->carry_out != NULL && types_fit(database, opcode, &job, &first))
         opcode->carry_out(database, &job);
     kv->store->observed = NULL;
@@ -867,7 +866,7 @@ static bool may_answer(const struct kv *kv, const struct opcode *opcode, const s
         work_refuse(job, KV_BOUND_WORK);
         return false;
     }
-    if ((opcode->traits & TELLS_MUCH) == 0 || job->call->opcode == KV_CALL_TOGETHER)
+    if ((opcode->traits & TELLS_MUCH) == 0 || job->op->opcode == KV_OP_MULTI)
         return !told_is_counted(store) || told_fits(store, job, 1);
     const uint64_t size = cost_of_answer(kv, job);
     if (size > told_room(store)) /* to find that out may have taken a walk */
@@ -875,37 +874,36 @@ static bool may_answer(const struct kv *kv, const struct opcode *opcode, const s
     return told_fits(store, job, size);
 }
 
-void kv_ask(const struct kv *kv, const struct kv_call *call, uint64_t clock_ms,
+void kv_ask(const struct kv *kv, const struct kv_op *op, uint64_t clock_ms,
             const struct kv_listener *listener)
 {
     const uint64_t applied_ms = kv->store->clock_ms;
-    const struct kv *database = kv_database(kv, call->database);
-    struct job job = { call, listener, clock_ms > applied_ms ? clock_ms : applied_ms, NULL };
-    const struct opcode *opcode = find_opcode(call->opcode);
+    const struct kv *database = kv_database(kv, op->database);
+    struct job job = { op, listener, clock_ms > applied_ms ? clock_ms : applied_ms, NULL };
+    const struct opcode *opcode = find_opcode(op->opcode);
     struct found first;
 
-    assert(opcode->group != 0 && !kv_call_changes(call));
+    assert(opcode->group != 0 && !kv_op_is_write(op));
     if (listener != NULL && types_fit(database, opcode, &job, &first) &&
         may_answer(database, opcode, &job))
         opcode->answer(database, &job);
 }
 
-void kv_call_cost(const struct kv *kv, const struct kv_call *call,
-                  const struct kv_in_flight *in_flight, struct kv_cost *cost)
+void kv_op_cost(const struct kv *kv, const struct kv_op *op, const struct kv_in_flight *in_flight,
+                struct kv_cost *cost)
 {
     struct estimate estimate = {
-        .kv = kv_database(kv, call->database),
-        .call = call,
+        .kv = kv_database(kv, op->database),
+        .op = op,
         .in_flight = in_flight != NULL ? *in_flight : (struct kv_in_flight){ 0 },
         .cost = cost,
     };
     size_t offset = 0;
 
-    (void)(kv_call_next(call, &offset, &estimate.key) &&
-           kv_call_next(call, &offset, &estimate.second));
+    (void)(kv_op_next(op, &offset, &estimate.key) && kv_op_next(op, &offset, &estimate.second));
     *cost = (struct kv_cost){
-        .takes = call->opcode == KV_CALL_RENAME || call->opcode == KV_CALL_MOVE ||
-                 call->opcode == KV_CALL_SWAP,
+        .takes =
+            op->opcode == KV_OP_RENAME || op->opcode == KV_OP_MOVE || op->opcode == KV_OP_SWAPDB,
     };
-    find_opcode(call->opcode)->cost(&estimate);
+    find_opcode(op->opcode)->cost(&estimate);
 }

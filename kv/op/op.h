@@ -2,7 +2,7 @@
  * and write a key in one step. So every node carries them out when it applies the entry, in the
  * order of the log.
  *
- * A call is the value of a command of type KV_CALL, whose other fields are 0. Like the bytes of all
+ * A call is the value of a command of type KV_RECORD_OP, whose other fields are 0. Like the bytes of all
  * commands, its bytes never change:
  *
  *     offset size
@@ -18,14 +18,14 @@
  *     28     4    number of the database: 0 to KV_DATABASES - 1
  *     32     …    the arguments, one after the other: 4 bytes of size, then the bytes
  *
- * Numbers are little-endian. A call has up to KV_CALL_SIZE_MAX bytes. Everything that can be checked
+ * Numbers are little-endian. A call has up to KV_OP_SIZE_MAX bytes. Everything that can be checked
  * without the store is checked before a call enters the log: its arguments, options and numbers.
- * kv_call_is_proper() is that check, and each node makes it for every call that it adds to its log.
+ * kv_op_is_valid() is that check, and each node makes it for every call that it adds to its log.
  *
  * Every change gives a key a new version, also a change of its expiry only. Dead keys count as
  * missing. Expiries are in the log clock. Unix times are converted with the difference from the
- * last KV_CALL_SET_UNIX_TIME. An expiry in the past deletes the key. Only KV_CALL_EXPIRE accepts a
- * time of 0 or less. The other calls answer it with KV_BAD_TIME, except that KV_CALL_GET_EXPIRE
+ * last KV_OP_SET_UNIX_TIME. An expiry in the past deletes the key. Only KV_OP_EXPIRE accepts a
+ * time of 0 or less. The other calls answer it with KV_BAD_TIME, except that KV_OP_GETEX
  * answers null if the key does not exist.
  *
  * To add a call, write its opcode here, a row in op.c, its function, and its twin in the tests
@@ -41,42 +41,42 @@
 #include "kv/base/bytes.h"
 #include "kv/kv.h"
 
-#define KV_CALL_HEADER_SIZE 32
-/* Below feature level 5, a call has at most this many kv_call_words(), and KV_VALUE_SIZE_MAX bytes. */
-#define KV_CALL_ARGUMENTS_MAX 65536u
+#define KV_OP_HEADER_SIZE 32
+/* Below feature level 5, a call has at most this many kv_op_argument_count(), and KV_VALUE_SIZE_MAX bytes. */
+#define KV_OP_ARGUMENTS_MAX 65536u
 
 /* The calls, as "arguments; numbers; options -> answer":
  *
  *     SET            key value; time; IF_ABSENT IF_PRESENT WITH_OLD KEEP_EXPIRY -> OK; null if the
  *                    condition does not hold; WITH_OLD: the old value or null, in both cases
- *     SET_MANY       (key value)…; ; IF_ABSENT (sets all or none) -> OK; IF_ABSENT: 1 or 0
- *     DELETE         key…; ; WITH_OLD (one key only) -> number of deleted keys; WITH_OLD: the old
+ *     MSET           (key value)…; ; IF_ABSENT (sets all or none) -> OK; IF_ABSENT: 1 or 0
+ *     DEL            key…; ; WITH_OLD (one key only) -> number of deleted keys; WITH_OLD: the old
  *                    value or null
  *     APPEND         key bytes -> the new length
- *     SET_RANGE      key bytes; offset -> the new length. Empty bytes change nothing
- *     ADD            key; number to add -> the sum
- *     ADD_DECIMAL    key decimal (kv/base/decimal.h) -> the sum, as bytes
+ *     SETRANGE       key bytes; offset -> the new length. Empty bytes change nothing
+ *     INCRBY         key; number to add -> the sum
+ *     INCRBYFLOAT    key decimal (kv/base/decimal.h) -> the sum, as bytes
  *     EXPIRE         key; time; IF_ABSENT IF_PRESENT (of an expiry) IF_LATER IF_EARLIER -> 1 or 0
  *     PERSIST        key -> 1 if it had an expiry, else 0
- *     GET_EXPIRE     key; time or AT_NEVER -> its value or null
+ *     GETEX          key; time or AT_NEVER -> its value or null
  *     RENAME         key new-key; ; IF_ABSENT (of new-key) -> OK; IF_ABSENT: 1 or 0
  *     COPY           key new-key; database of new-key with TO_GIVEN; IF_ABSENT -> 1 or 0
  *     MOVE           key new-key; database of new-key -> 1; 0: no such key, or new-key exists
- *     SET_BIT        key; offset, 0 or 1 -> the old bit. Setting a bit to its old value changes
+ *     SETBIT         key; offset, 0 or 1 -> the old bit. Setting a bit to its old value changes
  *                    nothing
- *     COMBINE_BITS   to key…; enum kv_combination -> the new length of `to`. Shorter values are
+ *     BITOP          to key…; enum kv_combination -> the new length of `to`. Shorter values are
  *                    padded with zeros
- *     CHANGE_FIELDS  key field… (kv/types/bitfield.h) -> array: the value of each field after the change,
+ *     BITFIELD       key field… (kv/types/bitfield.h) -> array: the value of each field after the change,
  *                    or before it for KV_FIELD_SET; null: the field was not changed
- *     CLEAR          ; 1: in all databases -> OK. Deletes all keys
- *     SWAP           ; two databases -> OK. Exchanges their keys
- *     SET_VERSION    key value; time, expected version (0: no such key) -> the new version
- *     TOGETHER       (key version)… call…; number of keys -> array of the calls' answers; null
+ *     FLUSHDB        ; 1: in all databases -> OK. Deletes all keys
+ *     SWAPDB         ; two databases -> OK. Exchanges their keys
+ *     CAS            key value; time, expected version (0: no such key) -> the new version
+ *     MULTI          (key version)… call…; number of keys -> array of the calls' answers; null
  *                    array if a key has another version (8 bytes; 0: no such key; a ninth byte:
  *                    the key's database, unless 0)
  *     SET_UNIX_TIME  ; Unix time minus the log clock, ms -> OK
- *     SET_USER       name word… (kv/types/acl.h) -> OK
- *     DELETE_USERS   name… -> how many there were
+ *     ACL_SETUSER    name word… (kv/types/acl.h) -> OK
+ *     ACL_DELUSER    name… -> how many there were
  *
  * Of hashes and sets. These have the names of Redis's commands, which they carry out:
  *
@@ -157,33 +157,33 @@
  *
  *     PUBLISH        channel message; 1: a sharded channel -> KV_FORM_SUBSCRIBERS
  *
- * Calls that change nothing. The log has them only within KV_CALL_TOGETHER:
+ * Calls that change nothing. The log has them only within KV_OP_MULTI:
  *
  *     GET            key -> value or null
- *     GET_MANY       key… -> array; null also for values that are not strings
- *     LENGTH         key -> length of its value; 0: no such key
- *     GET_RANGE      key; from, to (bytes; negative: from the end) -> that part of the value
+ *     MGET           key… -> array; null also for values that are not strings
+ *     STRLEN         key -> length of its value; 0: no such key
+ *     GETRANGE       key; from, to (bytes; negative: from the end) -> that part of the value
  *     EXISTS         key… -> how many exist. A key that is named twice counts twice
- *     EXPIRY         key; ; AT_UNIX IN_SECONDS -> ms until it expires; AT_UNIX: the Unix time; -1:
+ *     TTL            key; ; AT_UNIX IN_SECONDS -> ms until it expires; AT_UNIX: the Unix time; -1:
  *                    never; -2: no such key
  *     TYPE           key -> the word string, hash, set, or none
- *     GET_BIT        key; offset -> 0 or 1
- *     COUNT_BITS     key; from, to; IN_BITS -> how many bits are 1
- *     FIND_BIT       key wanted (1 byte: 0 or 1); from, to; IN_BITS TO_GIVEN -> offset of the first
+ *     GETBIT         key; offset -> 0 or 1
+ *     BITCOUNT       key; from, to; IN_BITS -> how many bits are 1
+ *     BITPOS         key wanted (1 byte: 0 or 1); from, to; IN_BITS TO_GIVEN -> offset of the first
  *                    such bit; -1: none
- *     GET_FIELDS     key field… -> array of numbers
- *     COMMON         key key; shortest match, enum kv_common -> what both values have in common
+ *     BITFIELD_RO    key field… -> array of numbers
+ *     LCS            key key; shortest match, enum kv_common -> what both values have in common
  *                    (kv/types/lcs.c)
- *     KEYS           -> the number of keys, dead keys that are not yet freed included
- *     RANDOM         ; a random number -> a key or null
+ *     DBSIZE         -> the number of keys, dead keys that are not yet freed included
+ *     RANDOMKEY      ; a random number -> a key or null
  *     SCAN           [pattern…] (the first one, and one of the others); cursor, about how many; NO_STRINGS OF_TYPE -> array: cursor as
  *                    bytes, array of keys
- *     FIND           pattern… (as SCAN) -> array of keys. SCAN does the same in parts
- *     VERSION        key… -> array of their versions; 0: no such key
+ *     KEYS           pattern… (as SCAN) -> array of keys. SCAN does the same in parts
+ *     WATCH          key… -> array of their versions; 0: no such key
  *     GET_VERSION    key -> array: value, version, ms left (-1: never expires); null: no such key
- *     ENCODING       key -> Redis's name for the encoding: int, embstr or raw; null: no such key
- *     MEMORY         key -> about how many bytes it takes; null: no such key
- *     SAY            bytes; ; AS_WORD AS_ERROR -> the same bytes: the answer to a PING, or an error
+ *     OBJECT_ENCODING key -> Redis's name for the encoding: int, embstr or raw; null: no such key
+ *     MEMORY_USAGE   key -> about how many bytes it takes; null: no such key
+ *     LITERAL        bytes; ; AS_WORD AS_ERROR -> the same bytes: the answer to a PING, or an error
  *                    message, among those of other calls
  *
  *     HGET           key field -> value or null
@@ -231,120 +231,120 @@
  *                    pending entries between the ids; without them: how many there are, the first,
  *                    the last, and how many each consumer has */
 enum kv_opcode {
-    KV_CALL_SET = 1,
-    KV_CALL_SET_MANY = 2,
-    KV_CALL_DELETE = 3,
-    KV_CALL_APPEND = 4,
-    KV_CALL_SET_RANGE = 5,
-    KV_CALL_ADD = 6,
-    KV_CALL_ADD_DECIMAL = 7,
-    KV_CALL_EXPIRE = 8,
-    KV_CALL_PERSIST = 9,
-    KV_CALL_GET_EXPIRE = 10,
-    KV_CALL_RENAME = 11,
-    KV_CALL_COPY = 12,
-    KV_CALL_SET_BIT = 13,
-    KV_CALL_CLEAR = 14,
-    KV_CALL_SET_VERSION = 15,
-    KV_CALL_TOGETHER = 16,
-    KV_CALL_SET_UNIX_TIME = 17,
-    KV_CALL_COMBINE_BITS = 18,
-    KV_CALL_CHANGE_FIELDS = 19,
-    KV_CALL_MOVE = 20,
-    KV_CALL_SWAP = 21,
-    KV_CALL_PUBLISH = 22,
-    KV_CALL_HSET = 23,
-    KV_CALL_HDEL = 24,
-    KV_CALL_HINCRBY = 25,
-    KV_CALL_HINCRBYFLOAT = 26,
-    KV_CALL_SADD = 27,
-    KV_CALL_SREM = 28,
-    KV_CALL_SPOP = 29,
-    KV_CALL_SMOVE = 30,
-    KV_CALL_SSTORE = 31,
-    KV_CALL_LPUSH = 32,
-    KV_CALL_LPOP = 33,
-    KV_CALL_LMPOP = 34,
-    KV_CALL_LMOVE = 35,
-    KV_CALL_LSET = 36,
-    KV_CALL_LINSERT = 37,
-    KV_CALL_LREM = 38,
-    KV_CALL_LTRIM = 39,
-    KV_CALL_ZADD = 40,
-    KV_CALL_ZREM = 41,
-    KV_CALL_ZPOP = 42,
-    KV_CALL_ZMPOP = 43,
-    KV_CALL_ZREMRANGE = 44,
-    KV_CALL_ZRANGESTORE = 45,
-    KV_CALL_ZSTORE = 46,
-    KV_CALL_XADD = 47,
-    KV_CALL_XTRIM = 48,
-    KV_CALL_XDEL = 49,
-    KV_CALL_XSETID = 50,
-    KV_CALL_XGROUP = 51,
-    KV_CALL_XREADGROUP = 52,
-    KV_CALL_XACK = 53,
-    KV_CALL_XCLAIM = 54,
-    KV_CALL_XAUTOCLAIM = 55,
-    KV_CALL_SET_USER = 56,
-    KV_CALL_DELETE_USERS = 57,
+    KV_OP_SET = 1,
+    KV_OP_MSET = 2,
+    KV_OP_DEL = 3,
+    KV_OP_APPEND = 4,
+    KV_OP_SETRANGE = 5,
+    KV_OP_INCRBY = 6,
+    KV_OP_INCRBYFLOAT = 7,
+    KV_OP_EXPIRE = 8,
+    KV_OP_PERSIST = 9,
+    KV_OP_GETEX = 10,
+    KV_OP_RENAME = 11,
+    KV_OP_COPY = 12,
+    KV_OP_SETBIT = 13,
+    KV_OP_FLUSHDB = 14,
+    KV_OP_CAS = 15,
+    KV_OP_MULTI = 16,
+    KV_OP_SET_UNIX_TIME = 17,
+    KV_OP_BITOP = 18,
+    KV_OP_BITFIELD = 19,
+    KV_OP_MOVE = 20,
+    KV_OP_SWAPDB = 21,
+    KV_OP_PUBLISH = 22,
+    KV_OP_HSET = 23,
+    KV_OP_HDEL = 24,
+    KV_OP_HINCRBY = 25,
+    KV_OP_HINCRBYFLOAT = 26,
+    KV_OP_SADD = 27,
+    KV_OP_SREM = 28,
+    KV_OP_SPOP = 29,
+    KV_OP_SMOVE = 30,
+    KV_OP_SSTORE = 31,
+    KV_OP_LPUSH = 32,
+    KV_OP_LPOP = 33,
+    KV_OP_LMPOP = 34,
+    KV_OP_LMOVE = 35,
+    KV_OP_LSET = 36,
+    KV_OP_LINSERT = 37,
+    KV_OP_LREM = 38,
+    KV_OP_LTRIM = 39,
+    KV_OP_ZADD = 40,
+    KV_OP_ZREM = 41,
+    KV_OP_ZPOP = 42,
+    KV_OP_ZMPOP = 43,
+    KV_OP_ZREMRANGE = 44,
+    KV_OP_ZRANGESTORE = 45,
+    KV_OP_ZSTORE = 46,
+    KV_OP_XADD = 47,
+    KV_OP_XTRIM = 48,
+    KV_OP_XDEL = 49,
+    KV_OP_XSETID = 50,
+    KV_OP_XGROUP = 51,
+    KV_OP_XREADGROUP = 52,
+    KV_OP_XACK = 53,
+    KV_OP_XCLAIM = 54,
+    KV_OP_XAUTOCLAIM = 55,
+    KV_OP_ACL_SETUSER = 56,
+    KV_OP_ACL_DELUSER = 57,
 
-    KV_CALL_GET = 256,
-    KV_CALL_GET_MANY = 257,
-    KV_CALL_LENGTH = 258,
-    KV_CALL_GET_RANGE = 259,
-    KV_CALL_EXISTS = 260,
-    KV_CALL_EXPIRY = 261,
-    KV_CALL_TYPE = 262,
-    KV_CALL_GET_BIT = 263,
-    KV_CALL_COUNT_BITS = 264,
-    KV_CALL_FIND_BIT = 265,
-    KV_CALL_KEYS = 266,
-    KV_CALL_RANDOM = 267,
-    KV_CALL_SCAN = 268,
-    KV_CALL_FIND = 269,
-    KV_CALL_VERSION = 270,
-    KV_CALL_GET_VERSION = 271,
-    KV_CALL_MEMORY = 272,
-    KV_CALL_SAY = 273,
-    KV_CALL_ENCODING = 274,
-    KV_CALL_GET_FIELDS = 275,
-    KV_CALL_COMMON = 276,
-    KV_CALL_HGET = 277,
-    KV_CALL_HMGET = 278,
-    KV_CALL_HGETALL = 279,
-    KV_CALL_HLEN = 280,
-    KV_CALL_HSTRLEN = 281,
-    KV_CALL_HEXISTS = 282,
-    KV_CALL_HRANDFIELD = 283,
-    KV_CALL_HSCAN = 284,
-    KV_CALL_SISMEMBER = 285,
-    KV_CALL_SMISMEMBER = 286,
-    KV_CALL_SMEMBERS = 287,
-    KV_CALL_SCARD = 288,
-    KV_CALL_SRANDMEMBER = 289,
-    KV_CALL_SSCAN = 290,
-    KV_CALL_SCOMBINE = 291,
-    KV_CALL_SINTERCARD = 292,
-    KV_CALL_LLEN = 293,
-    KV_CALL_LINDEX = 294,
-    KV_CALL_LRANGE = 295,
-    KV_CALL_LPOS = 296,
-    KV_CALL_ZCARD = 297,
-    KV_CALL_ZSCORE = 298,
-    KV_CALL_ZMSCORE = 299,
-    KV_CALL_ZRANK = 300,
-    KV_CALL_ZCOUNT = 301,
-    KV_CALL_ZRANGE = 302,
-    KV_CALL_ZRANDMEMBER = 303,
-    KV_CALL_ZSCAN = 304,
-    KV_CALL_ZCOMBINE = 305,
-    KV_CALL_ZINTERCARD = 306,
-    KV_CALL_XLEN = 307,
-    KV_CALL_XRANGE = 308,
-    KV_CALL_XREAD = 309,
-    KV_CALL_XINFO = 310,
-    KV_CALL_XPENDING = 311,
+    KV_OP_GET = 256,
+    KV_OP_MGET = 257,
+    KV_OP_STRLEN = 258,
+    KV_OP_GETRANGE = 259,
+    KV_OP_EXISTS = 260,
+    KV_OP_TTL = 261,
+    KV_OP_TYPE = 262,
+    KV_OP_GETBIT = 263,
+    KV_OP_BITCOUNT = 264,
+    KV_OP_BITPOS = 265,
+    KV_OP_DBSIZE = 266,
+    KV_OP_RANDOMKEY = 267,
+    KV_OP_SCAN = 268,
+    KV_OP_KEYS = 269,
+    KV_OP_WATCH = 270,
+    KV_OP_GET_VERSION = 271,
+    KV_OP_MEMORY_USAGE = 272,
+    KV_OP_LITERAL = 273,
+    KV_OP_OBJECT_ENCODING = 274,
+    KV_OP_BITFIELD_RO = 275,
+    KV_OP_LCS = 276,
+    KV_OP_HGET = 277,
+    KV_OP_HMGET = 278,
+    KV_OP_HGETALL = 279,
+    KV_OP_HLEN = 280,
+    KV_OP_HSTRLEN = 281,
+    KV_OP_HEXISTS = 282,
+    KV_OP_HRANDFIELD = 283,
+    KV_OP_HSCAN = 284,
+    KV_OP_SISMEMBER = 285,
+    KV_OP_SMISMEMBER = 286,
+    KV_OP_SMEMBERS = 287,
+    KV_OP_SCARD = 288,
+    KV_OP_SRANDMEMBER = 289,
+    KV_OP_SSCAN = 290,
+    KV_OP_SCOMBINE = 291,
+    KV_OP_SINTERCARD = 292,
+    KV_OP_LLEN = 293,
+    KV_OP_LINDEX = 294,
+    KV_OP_LRANGE = 295,
+    KV_OP_LPOS = 296,
+    KV_OP_ZCARD = 297,
+    KV_OP_ZSCORE = 298,
+    KV_OP_ZMSCORE = 299,
+    KV_OP_ZRANK = 300,
+    KV_OP_ZCOUNT = 301,
+    KV_OP_ZRANGE = 302,
+    KV_OP_ZRANDMEMBER = 303,
+    KV_OP_ZSCAN = 304,
+    KV_OP_ZCOMBINE = 305,
+    KV_OP_ZINTERCARD = 306,
+    KV_OP_XLEN = 307,
+    KV_OP_XRANGE = 308,
+    KV_OP_XREAD = 309,
+    KV_OP_XINFO = 310,
+    KV_OP_XPENDING = 311,
 };
 
 /* An index for tables with one element for each opcode: 1 to KV_OPCODE_PLACES - 1; 0: an unknown
@@ -369,39 +369,39 @@ uint32_t kv_opcode_level(uint32_t opcode);
  * expires. */
 #define KV_AT_FROM_NOW 0x0040u /* ms from the entry's log clock */
 #define KV_AT_UNIX 0x0080u     /* Unix time in ms */
-#define KV_AT_NEVER 0x0100u    /* KV_CALL_GET_EXPIRE: removes the expiry */
+#define KV_AT_NEVER 0x0100u    /* KV_OP_GETEX: removes the expiry */
 #define KV_IN_SECONDS 0x0200u  /* answer in seconds, rounded as in Redis */
 #define KV_IN_BITS 0x0400u     /* from and to count bits, not bytes */
 #define KV_TO_GIVEN 0x0800u    /* the client gave the second number, or COPY a database */
-#define KV_NO_STRINGS 0x1000u  /* KV_CALL_SCAN: no key matches; older nodes have only strings */
-#define KV_AS_WORD 0x2000u     /* KV_CALL_SAY: a protocol word, not user data */
-#define KV_AS_ERROR 0x4000u    /* KV_CALL_SAY: an error message */
-/* KV_CALL_APPEND, SET_RANGE, SET_BIT, CHANGE_FIELDS: a long value is changed in place, and from then
+#define KV_NO_STRINGS 0x1000u  /* KV_OP_SCAN: no key matches; older nodes have only strings */
+#define KV_AS_WORD 0x2000u     /* KV_OP_LITERAL: a protocol word, not user data */
+#define KV_AS_ERROR 0x4000u    /* KV_OP_LITERAL: an error message */
+/* KV_OP_APPEND, SET_RANGE, SET_BIT, CHANGE_FIELDS: a long value is changed in place, and from then
  * on hashed in parts (kv/store/chunk_hash.h); not with more fields than it has whole parts. Nodes of the previous
  * release do not know this option. */
 #define KV_IN_PARTS 0x4000u
-/* KV_CALL_SCAN: only keys with values of this type. */
+/* KV_OP_SCAN: only keys with values of this type. */
 #define KV_OF_TYPE(type) ((uint16_t)((1u + (type)) << 9))
 #define KV_OF_ANY_TYPE 0x0e00u /* all bits of it */
 /* Each call on hashes and sets has bits of its own. */
-#define KV_ONLY_NAMES 0x0001u /* KV_CALL_HGETALL */
+#define KV_ONLY_NAMES 0x0001u /* KV_OP_HGETALL */
 #define KV_ONLY_VALUES 0x0002u
-#define KV_WITH_VALUES 0x0001u /* KV_CALL_HRANDFIELD */
+#define KV_WITH_VALUES 0x0001u /* KV_OP_HRANDFIELD */
 #define KV_AT_RIGHT 0x0200u    /* of a list; from the highest score down */
-#define KV_TO_RIGHT 0x0400u    /* KV_CALL_LMOVE: of the second list */
+#define KV_TO_RIGHT 0x0400u    /* KV_OP_LMOVE: of the second list */
 #define KV_BY_SCORE 0x0400u    /* ranges of sorted sets */
 #define KV_BY_NAME 0x1000u
-#define KV_COUNT_CHANGED 0x0400u /* KV_CALL_ZADD */
+#define KV_COUNT_CHANGED 0x0400u /* KV_OP_ZADD */
 #define KV_ADD_SCORE 0x1000u
-/* KV_CALL_DELETE_USERS, from feature level 5 on: the default user is stored in the place of the last
+/* KV_OP_ACL_DELUSER, from feature level 5 on: the default user is stored in the place of the last
  * one. So the store shows for ever that there have been users. */
 #define KV_KEEP_DEFAULT 0x0001u
-#define KV_MAKE_STREAM 0x0001u /* KV_CALL_XGROUP */
-#define KV_NO_PENDING 0x0001u  /* KV_CALL_XREADGROUP */
-/* KV_CALL_XREAD: if there is nothing, an array of the ids after which to read on, 16 bytes each. */
+#define KV_MAKE_STREAM 0x0001u /* KV_OP_XGROUP */
+#define KV_NO_PENDING 0x0001u  /* KV_OP_XREADGROUP */
+/* KV_OP_XREAD: if there is nothing, an array of the ids after which to read on, 16 bytes each. */
 #define KV_OR_IDS 0x0400u
-#define KV_ONLY_IDS 0x0200u /* KV_CALL_XCLAIM, XAUTOCLAIM */
-#define KV_FORCE 0x0400u    /* KV_CALL_XCLAIM: also what is not pending */
+#define KV_ONLY_IDS 0x0200u /* KV_OP_XCLAIM, XAUTOCLAIM */
+#define KV_FORCE 0x0400u    /* KV_OP_XCLAIM: also what is not pending */
 /* Never encoded. The time comes from an older command (kv/op/record.h): unsigned ms from the entry's
  * log clock; 0: never. */
 #define KV_AT_OLD 0x8000u
@@ -431,7 +431,7 @@ enum kv_stream_info {
 };
 enum kv_common { KV_COMMON_BYTES, KV_COMMON_SIZE, KV_COMMON_MATCHES, KV_COMMON_MATCHES_AND_SIZES };
 
-/* Of KV_CALL_PUBLISH: the work for a message depends on it, since nodes compare it with patterns. */
+/* Of KV_OP_PUBLISH: the work for a message depends on it, since nodes compare it with patterns. */
 #define KV_CHANNEL_SIZE_MAX 1024
 /* Of the names of groups and consumers. */
 #define KV_GROUP_NAME_MAX 1024
@@ -440,7 +440,7 @@ enum kv_common { KV_COMMON_BYTES, KV_COMMON_SIZE, KV_COMMON_MATCHES, KV_COMMON_M
 
 /* Nodes send these numbers to each other (server/client/forward_codec.h): add new ones at the end. */
 enum kv_answer_type {
-    KV_ANSWER_OK, /* KV_CALL_SET: `number` is the new version */
+    KV_ANSWER_OK, /* KV_OP_SET: `number` is the new version */
     KV_ANSWER_NULL,
     KV_ANSWER_NULL_ARRAY,
     KV_ANSWER_NUMBER,
@@ -485,18 +485,18 @@ enum kv_error {
     KV_WRONG_TYPE,         /* the call is about values of another type */
     KV_FIELD_NOT_A_NUMBER, /* as the first two, of a field of a hash */
     KV_FIELD_NOT_A_DECIMAL,
-    KV_BAD_INDEX,   /* KV_CALL_LSET: no such place */
+    KV_BAD_INDEX,   /* KV_OP_LSET: no such place */
     KV_NOT_A_SCORE, /* the sum of both infinities */
     /* Of streams. */
-    KV_ID_TOO_SMALL, /* KV_CALL_XADD: not above the last one */
+    KV_ID_TOO_SMALL, /* KV_OP_XADD: not above the last one */
     KV_NO_MORE_IDS,
-    KV_ID_BELOW_LAST, /* KV_CALL_XSETID, and the next two */
+    KV_ID_BELOW_LAST, /* KV_OP_XSETID, and the next two */
     KV_ID_BELOW_DELETED,
     KV_FEWER_THAN_THERE_ARE,
     KV_FULL,     /* a collection has JOB_ELEMENTS_MAX elements: nothing can be added */
     KV_NO_GROUP, /* or no such key */
     KV_GROUP_EXISTS,
-    KV_NO_STREAM,  /* KV_CALL_XGROUP */
+    KV_NO_STREAM,  /* KV_OP_XGROUP */
     KV_IS_CHANGES, /* the stream of changes (kv/store/change_feed.h): only some calls read it */
     KV_TOO_MUCH,   /* `number`: enum kv_bound. Nothing has changed */
     KV_ERROR_COUNT
@@ -532,7 +532,7 @@ struct kv_argument {
 };
 
 /* A call. It borrows its bytes. */
-struct kv_call {
+struct kv_op {
     enum kv_opcode opcode;
     uint16_t options;
     uint32_t value_max;
@@ -563,20 +563,19 @@ static inline size_t kv_argument_size(size_t size)
     return 4 + size;
 }
 /* Gets the next argument, or returns false at the end. Start with `*offset` 0. */
-static inline bool kv_call_next(const struct kv_call *call, size_t *offset,
-                                struct kv_argument *argument)
+static inline bool kv_op_next(const struct kv_op *op, size_t *offset, struct kv_argument *argument)
 {
-    const size_t left = call->arguments_size - *offset;
+    const size_t left = op->arguments_size - *offset;
 
     if (left < 4)
         return false;
-    if (call->arguments == NULL) {
-        *argument = call->pair[*offset > 0];
+    if (op->arguments == NULL) {
+        *argument = op->pair[*offset > 0];
     } else {
-        const uint32_t size = (uint32_t)bytes_load(call->arguments + *offset, 4);
+        const uint32_t size = (uint32_t)bytes_load(op->arguments + *offset, 4);
         if (size > left - 4)
             return false;
-        *argument = (struct kv_argument){ call->arguments + *offset + 4, size };
+        *argument = (struct kv_argument){ op->arguments + *offset + 4, size };
     }
     *offset += kv_argument_size(argument->size);
     return true;
@@ -584,63 +583,63 @@ static inline bool kv_call_next(const struct kv_call *call, size_t *offset,
 /* Writes an argument, and returns its encoded size. */
 size_t kv_argument_encode(const struct kv_argument *argument, uint8_t *bytes);
 /* Adds an argument to a call whose arguments are in `pair`. */
-static inline void kv_call_add(struct kv_call *call, const uint8_t *bytes, uint32_t size)
+static inline void kv_op_add(struct kv_op *op, const uint8_t *bytes, uint32_t size)
 {
-    call->pair[call->count++] = (struct kv_argument){ bytes, size };
-    call->arguments_size += kv_argument_size(size);
+    op->pair[op->count++] = (struct kv_argument){ bytes, size };
+    op->arguments_size += kv_argument_size(size);
 }
-/* kv_call_encode() writes the whole call, kv_call_size() bytes. Arguments that are already in place
+/* kv_op_encode() writes the whole call, kv_op_size() bytes. Arguments that are already in place
  * are not copied. */
-static inline size_t kv_call_size(const struct kv_call *call)
+static inline size_t kv_op_size(const struct kv_op *op)
 {
-    return KV_CALL_HEADER_SIZE + call->arguments_size;
+    return KV_OP_HEADER_SIZE + op->arguments_size;
 }
-void kv_call_encode(const struct kv_call *call, uint8_t *bytes);
+void kv_op_encode(const struct kv_op *op, uint8_t *bytes);
 /* These write only the arguments, and the whole call as an argument of another call. */
-void kv_call_encode_arguments(const struct kv_call *call, uint8_t *bytes);
-void kv_call_encode_argument(const struct kv_call *call, uint8_t *bytes);
-/* Reads a whole call. Returns false if the bytes are not a valid call. kv_call_read() is for bytes
+void kv_op_encode_arguments(const struct kv_op *op, uint8_t *bytes);
+void kv_op_encode_argument(const struct kv_op *op, uint8_t *bytes);
+/* Reads a whole call. Returns false if the bytes are not a valid call. kv_op_read() is for bytes
  * that were checked before. */
-bool kv_call_decode(const uint8_t *bytes, size_t size, struct kv_call *call);
-void kv_call_read(const uint8_t *bytes, size_t size, struct kv_call *call);
+bool kv_op_decode(const uint8_t *bytes, size_t size, struct kv_op *op);
+void kv_op_read(const uint8_t *bytes, size_t size, struct kv_op *op);
 /* Reads the header, whatever the opcode: for calls that are not for the store. Returns false if
  * number or size of the arguments do not match the header. */
-bool kv_call_parse(const uint8_t *bytes, size_t size, struct kv_call *call);
+bool kv_op_parse(const uint8_t *bytes, size_t size, struct kv_op *op);
 /* Whether this program knows the opcode, and arguments, numbers and options are valid for it. Calls
  * within the call are checked too. */
-bool kv_call_check(const struct kv_call *call, const struct kv_breath *breath);
-static inline bool kv_call_is_proper(const struct kv_call *call)
+bool kv_op_check(const struct kv_op *op, const struct kv_breath *breath);
+static inline bool kv_op_is_valid(const struct kv_op *op)
 {
-    return kv_call_check(call, NULL);
+    return kv_op_check(op, NULL);
 }
 /* The number of arguments of a valid call, those of calls within it included. */
-uint32_t kv_call_words(const struct kv_call *call);
+uint32_t kv_op_argument_count(const struct kv_op *op);
 /* Whether argument `i` of a valid call is a key. */
-bool kv_call_has_key_at(const struct kv_call *call, uint32_t i);
-/* Whether the call can change the store. For KV_CALL_TOGETHER: whether one of its calls can. */
-bool kv_call_changes(const struct kv_call *call);
+bool kv_op_has_key_at(const struct kv_op *op, uint32_t i);
+/* Whether the call can change the store. For KV_OP_MULTI: whether one of its calls can. */
+bool kv_op_is_write(const struct kv_op *op);
 /* Whether the call copies stored values, so that the size of what it adds depends on them. */
-bool kv_call_copies(const struct kv_call *call);
+bool kv_op_copies(const struct kv_op *op);
 
 /* The first key of a valid call, for kv_prefetch(); empty if the call names no key. `bytes`: the
  * whole call. */
-struct kv_key kv_call_key(const uint8_t *bytes);
-/* What a watched version takes in KV_CALL_TOGETHER, at most. Write it; returns its size. */
+struct kv_key kv_op_key(const uint8_t *bytes);
+/* What a watched version takes in KV_OP_MULTI, at most. Write it; returns its size. */
 #define KV_WATCHED_SIZE_MAX 9
 uint32_t kv_watched_encode(uint32_t database, uint64_t version, uint8_t *bytes);
 
 /* Carries out a call when its log entry is applied, in the database that it names. `listener` gets
  * the answer; it may be NULL. */
-void kv_call(struct kv *kv, const struct kv_call *call, const struct kv_listener *listener);
+void kv_op_apply(struct kv *kv, const struct kv_op *op, const struct kv_listener *listener);
 /* Answers a call that changes nothing. `clock_ms` is the current log clock, from which the
  * remaining time of a key is computed. Whether a key is dead depends only on the last applied
  * clock. */
-void kv_ask(const struct kv *kv, const struct kv_call *call, uint64_t clock_ms,
+void kv_ask(const struct kv *kv, const struct kv_op *op, uint64_t clock_ms,
             const struct kv_listener *listener);
 
 /* Whether the call names a key that has expired by `clock_ms` and only exists because the last
  * applied clock is older. */
-bool kv_call_meets_ended(const struct kv *kv, const struct kv_call *call, uint64_t clock_ms);
+bool kv_op_hits_expired_key(const struct kv *kv, const struct kv_op *op, uint64_t clock_ms);
 
 /* The memory of a pending entry of a consumer group, at most. */
 #define KV_PENDING_BYTES 96u
@@ -682,10 +681,10 @@ struct kv_cost {
     bool uses_reserve;
     bool takes; /* it takes values from their keys, and keeps them */
 };
-void kv_call_cost(const struct kv *kv, const struct kv_call *call,
-                  const struct kv_in_flight *in_flight, struct kv_cost *cost);
+void kv_op_cost(const struct kv *kv, const struct kv_op *op, const struct kv_in_flight *in_flight,
+                struct kv_cost *cost);
 /* By how much calls with so many `sources` may grow the store because of writes before them, whose
  * `collection` and `added` sum up to `weight`. */
 uint64_t kv_cost_of_copies(uint64_t sources, uint64_t weight);
 /* Adds the cost of a call to the sum of those before it in the same entry. */
-void kv_cost_add(struct kv_cost *sum, const struct kv_call *call, const struct kv_cost *cost);
+void kv_cost_add(struct kv_cost *sum, const struct kv_op *op, const struct kv_cost *cost);

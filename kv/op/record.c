@@ -9,68 +9,68 @@
 #define FLAG_IDENTITY 0x01u
 
 /* Whether the type is known, its unused fields are 0, and the value is not too long. */
-static bool is_proper(const struct kv_command *command)
+static bool is_proper(const struct kv_record *record)
 {
-    if (command->value_size > (command->type == KV_CALL ? KV_CALL_SIZE_MAX : KV_VALUE_SIZE_MAX))
+    if (record->value_size > (record->type == KV_RECORD_OP ? KV_OP_SIZE_MAX : KV_VALUE_SIZE_MAX))
         return false;
-    switch (command->type) {
-    case KV_SET:
-        return command->compare == 0;
-    case KV_CAS:
+    switch (record->type) {
+    case KV_RECORD_SET:
+        return record->compare == 0;
+    case KV_RECORD_CAS:
         return true;
-    case KV_DELETE:
-        return command->value_size == 0 && command->ttl_ms == 0 && command->compare == 0;
-    case KV_CALL:
-        return command->key_size == 0 && command->ttl_ms == 0 && command->compare == 0;
+    case KV_RECORD_DELETE:
+        return record->value_size == 0 && record->ttl_ms == 0 && record->compare == 0;
+    case KV_RECORD_OP:
+        return record->key_size == 0 && record->ttl_ms == 0 && record->compare == 0;
     }
     return false;
 }
 
-/* Whether the value of a KV_CALL is a valid call that changes something. Other commands may have
+/* Whether the value of a KV_RECORD_OP is a valid call that changes something. Other commands may have
  * any value. */
-static bool has_proper_value(const struct kv_command *command, const struct kv_breath *breath)
+static bool has_proper_value(const struct kv_record *record, const struct kv_breath *breath)
 {
-    struct kv_call call;
-    if (command->type != KV_CALL)
+    struct kv_op op;
+    if (record->type != KV_RECORD_OP)
         return true;
-    if (command->call != NULL)
-        return kv_call_check(command->call, breath) && command->call->opcode < KV_CALL_GET;
-    if (command->value_size < KV_CALL_HEADER_SIZE)
+    if (record->op != NULL)
+        return kv_op_check(record->op, breath) && record->op->opcode < KV_OP_GET;
+    if (record->value_size < KV_OP_HEADER_SIZE)
         return false;
-    kv_call_read(command->value, command->value_size, &call);
-    return kv_call_check(&call, breath) && call.opcode < KV_CALL_GET;
+    kv_op_read(record->value, record->value_size, &op);
+    return kv_op_check(&op, breath) && op.opcode < KV_OP_GET;
 }
 
 /* -- Calls ------------------------------------------------------------------------------------- */
 
-enum kv_command_type kv_command_type_of(const struct kv_call *call)
+enum kv_record_type kv_record_type_of(const struct kv_op *op)
 {
-    bool has_time = (call->options & KV_AT_FROM_NOW) != 0;
-    bool is_plain = call->database == 0 && (call->options & ~(KV_AT_FROM_NOW | KV_AT_OLD)) == 0 &&
-                    (!has_time || call->numbers[0] > 0);
+    bool has_time = (op->options & KV_AT_FROM_NOW) != 0;
+    bool is_plain = op->database == 0 && (op->options & ~(KV_AT_FROM_NOW | KV_AT_OLD)) == 0 &&
+                    (!has_time || op->numbers[0] > 0);
 
-    if (is_plain && call->opcode == KV_CALL_SET)
-        return KV_SET;
-    if (is_plain && call->opcode == KV_CALL_SET_VERSION)
-        return KV_CAS;
-    return is_plain && call->opcode == KV_CALL_DELETE && call->count == 1 ? KV_DELETE : KV_CALL;
+    if (is_plain && op->opcode == KV_OP_SET)
+        return KV_RECORD_SET;
+    if (is_plain && op->opcode == KV_OP_CAS)
+        return KV_RECORD_CAS;
+    return is_plain && op->opcode == KV_OP_DEL && op->count == 1 ? KV_RECORD_DELETE : KV_RECORD_OP;
 }
 
-struct kv_command kv_command_of(const struct kv_call *call)
+struct kv_record kv_record_of(const struct kv_op *op)
 {
     struct kv_argument key = { 0 }, value = { 0 };
-    enum kv_command_type type = kv_command_type_of(call);
+    enum kv_record_type type = kv_record_type_of(op);
     size_t offset = 0;
 
-    if (type == KV_CALL)
-        return (struct kv_command){ .type = KV_CALL,
-                                    .call = call,
-                                    .value_size = (uint32_t)kv_call_size(call) };
-    (void)(kv_call_next(call, &offset, &key) && kv_call_next(call, &offset, &value));
-    return (struct kv_command){
+    if (type == KV_RECORD_OP)
+        return (struct kv_record){ .type = KV_RECORD_OP,
+                                   .op = op,
+                                   .value_size = (uint32_t)kv_op_size(op) };
+    (void)(kv_op_next(op, &offset, &key) && kv_op_next(op, &offset, &value));
+    return (struct kv_record){
         .type = type,
-        .ttl_ms = (uint64_t)call->numbers[0],
-        .compare = (uint64_t)call->numbers[1],
+        .ttl_ms = (uint64_t)op->numbers[0],
+        .compare = (uint64_t)op->numbers[1],
         .key_size = (uint16_t)key.size,
         .value_size = value.size,
         .key = key.bytes,
@@ -78,92 +78,92 @@ struct kv_command kv_command_of(const struct kv_call *call)
     };
 }
 
-struct kv_call kv_command_call(const struct kv_command *command)
+struct kv_op kv_record_op(const struct kv_record *record)
 {
     static const enum kv_opcode opcodes[] = {
-        [KV_SET] = KV_CALL_SET, [KV_CAS] = KV_CALL_SET_VERSION, [KV_DELETE] = KV_CALL_DELETE
+        [KV_RECORD_SET] = KV_OP_SET, [KV_RECORD_CAS] = KV_OP_CAS, [KV_RECORD_DELETE] = KV_OP_DEL
     };
-    struct kv_call call;
+    struct kv_op op;
 
-    assert(command->type >= KV_SET && command->type <= KV_CALL);
-    if (command->type == KV_CALL) {
-        kv_call_read(command->value, command->value_size, &call);
+    assert(record->type >= KV_RECORD_SET && record->type <= KV_RECORD_OP);
+    if (record->type == KV_RECORD_OP) {
+        kv_op_read(record->value, record->value_size, &op);
     } else {
-        call = (struct kv_call){
-            .opcode = opcodes[command->type],
-            .options = command->type == KV_DELETE ? 0 : KV_AT_OLD,
+        op = (struct kv_op){
+            .opcode = opcodes[record->type],
+            .options = record->type == KV_RECORD_DELETE ? 0 : KV_AT_OLD,
             .value_max = KV_VALUE_SIZE_MAX,
-            .numbers = { (int64_t)command->ttl_ms, (int64_t)command->compare },
+            .numbers = { (int64_t)record->ttl_ms, (int64_t)record->compare },
         };
-        kv_call_add(&call, command->key, command->key_size);
-        if (command->type != KV_DELETE)
-            kv_call_add(&call, command->value, command->value_size);
+        kv_op_add(&op, record->key, record->key_size);
+        if (record->type != KV_RECORD_DELETE)
+            kv_op_add(&op, record->value, record->value_size);
     }
-    call.slot = command->slot;
-    call.key_hash = command->key_hash;
-    return call;
+    op.slot = record->slot;
+    op.key_hash = record->key_hash;
+    return op;
 }
 
 /* -- Bytes ------------------------------------------------------------------------------------- */
 
-size_t kv_command_size(const struct kv_command *command)
+size_t kv_record_size(const struct kv_record *record)
 {
-    size_t size = KV_COMMAND_HEADER_SIZE;
-    if (command->has_identity)
-        size += KV_COMMAND_IDENTITY_SIZE;
-    return size + command->key_size + command->value_size;
+    size_t size = KV_RECORD_HEADER_SIZE;
+    if (record->has_identity)
+        size += KV_RECORD_IDENTITY_SIZE;
+    return size + record->key_size + record->value_size;
 }
 
-size_t kv_command_encode_front(const struct kv_command *command, uint8_t *bytes)
+size_t kv_record_encode_front(const struct kv_record *record, uint8_t *bytes)
 {
-    assert(is_proper(command)); /* otherwise no node could decode it */
+    assert(is_proper(record)); /* otherwise no node could decode it */
     /* Who encodes a longer one checks it, with a breath. */
-    assert(command->value_size > KV_BREATH_BYTES || has_proper_value(command, NULL));
+    assert(record->value_size > KV_BREATH_BYTES || has_proper_value(record, NULL));
 
-    bytes_store(bytes, 1, command->type);
-    bytes_store(bytes + 1, 1, command->has_identity ? FLAG_IDENTITY : 0);
-    bytes_store(bytes + 2, 2, command->key_size);
-    bytes_store(bytes + 4, 4, command->value_size);
-    bytes_store(bytes + 8, 8, command->ttl_ms);
-    bytes_store(bytes + 16, 8, command->compare);
-    uint8_t *end = bytes + KV_COMMAND_HEADER_SIZE;
-    if (command->has_identity) {
-        bytes_store(end, 8, command->client);
-        bytes_store(end + 8, 8, command->sequence);
-        end += KV_COMMAND_IDENTITY_SIZE;
+    bytes_store(bytes, 1, record->type);
+    bytes_store(bytes + 1, 1, record->has_identity ? FLAG_IDENTITY : 0);
+    bytes_store(bytes + 2, 2, record->key_size);
+    bytes_store(bytes + 4, 4, record->value_size);
+    bytes_store(bytes + 8, 8, record->ttl_ms);
+    bytes_store(bytes + 16, 8, record->compare);
+    uint8_t *end = bytes + KV_RECORD_HEADER_SIZE;
+    if (record->has_identity) {
+        bytes_store(end, 8, record->client);
+        bytes_store(end + 8, 8, record->sequence);
+        end += KV_RECORD_IDENTITY_SIZE;
     }
-    if (command->key_size > 0)
-        memcpy(end, command->key, command->key_size);
-    end += command->key_size;
+    if (record->key_size > 0)
+        memcpy(end, record->key, record->key_size);
+    end += record->key_size;
 
-    assert((size_t)(end - bytes) == kv_command_size(command) - command->value_size);
+    assert((size_t)(end - bytes) == kv_record_size(record) - record->value_size);
     return (size_t)(end - bytes);
 }
 
-size_t kv_command_encode(const struct kv_command *command, uint8_t *bytes)
+size_t kv_record_encode(const struct kv_record *record, uint8_t *bytes)
 {
-    size_t size = kv_command_encode_front(command, bytes);
-    if (command->call != NULL)
-        kv_call_encode(command->call, bytes + size);
-    else if (command->value_size > 0)
-        memcpy(bytes + size, command->value, command->value_size);
-    return size + command->value_size;
+    size_t size = kv_record_encode_front(record, bytes);
+    if (record->op != NULL)
+        kv_op_encode(record->op, bytes + size);
+    else if (record->value_size > 0)
+        memcpy(bytes + size, record->value, record->value_size);
+    return size + record->value_size;
 }
 
 /* Sizes are compared with the bytes that remain, and never added up, so that no input can cause an
  * overflow. */
-size_t kv_command_check(const uint8_t *bytes, size_t size, struct kv_command *command,
-                        const struct kv_breath *breath)
+size_t kv_record_check(const uint8_t *bytes, size_t size, struct kv_record *record,
+                       const struct kv_breath *breath)
 {
-    if (size < KV_COMMAND_HEADER_SIZE)
+    if (size < KV_RECORD_HEADER_SIZE)
         return 0;
     uint8_t type = bytes[0];
     uint8_t flags = bytes[1];
-    if (type < KV_SET || type > KV_CALL || (flags & ~FLAG_IDENTITY) != 0)
+    if (type < KV_RECORD_SET || type > KV_RECORD_OP || (flags & ~FLAG_IDENTITY) != 0)
         return 0;
 
-    struct kv_command found = {
-        .type = (enum kv_command_type)type,
+    struct kv_record found = {
+        .type = (enum kv_record_type)type,
         .has_identity = (flags & FLAG_IDENTITY) != 0,
         .key_size = (uint16_t)bytes_load(bytes + 2, 2),
         .value_size = (uint32_t)bytes_load(bytes + 4, 4),
@@ -173,15 +173,15 @@ size_t kv_command_check(const uint8_t *bytes, size_t size, struct kv_command *co
     if (!is_proper(&found))
         return 0;
 
-    const uint8_t *rest = bytes + KV_COMMAND_HEADER_SIZE;
-    size_t rest_size = size - KV_COMMAND_HEADER_SIZE;
+    const uint8_t *rest = bytes + KV_RECORD_HEADER_SIZE;
+    size_t rest_size = size - KV_RECORD_HEADER_SIZE;
     if (found.has_identity) {
-        if (rest_size < KV_COMMAND_IDENTITY_SIZE)
+        if (rest_size < KV_RECORD_IDENTITY_SIZE)
             return 0;
         found.client = bytes_load(rest, 8);
         found.sequence = bytes_load(rest + 8, 8);
-        rest += KV_COMMAND_IDENTITY_SIZE;
-        rest_size -= KV_COMMAND_IDENTITY_SIZE;
+        rest += KV_RECORD_IDENTITY_SIZE;
+        rest_size -= KV_RECORD_IDENTITY_SIZE;
     }
     if (rest_size < found.key_size)
         return 0;
@@ -195,6 +195,6 @@ size_t kv_command_check(const uint8_t *bytes, size_t size, struct kv_command *co
     if (!has_proper_value(&found, breath))
         return 0;
 
-    *command = found;
+    *record = found;
     return (size_t)(rest - bytes);
 }

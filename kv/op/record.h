@@ -2,7 +2,7 @@
  * request, and never change: an old log must mean the same to a new program.
  *
  *     offset size
- *     0      1    type (enum kv_command_type)
+ *     0      1    type (enum kv_record_type)
  *     1      1    flags: bit 0: a request identity follows the header; others must be 0
  *     2      2    key size
  *     4      4    value size
@@ -18,27 +18,27 @@
 #include <stddef.h>
 #include <stdint.h>
 
-#define KV_COMMAND_HEADER_SIZE 24
-#define KV_COMMAND_IDENTITY_SIZE 16
+#define KV_RECORD_HEADER_SIZE 24
+#define KV_RECORD_IDENTITY_SIZE 16
 #define KV_KEY_SIZE_MAX UINT16_MAX
 #define KV_VALUE_SIZE_MAX (64u << 20)
-#define KV_CALL_SIZE_MAX (256u << 20) /* the value of a KV_CALL */
-#define KV_DATABASES 16               /* of a store; calls name one of them */
+#define KV_OP_SIZE_MAX (256u << 20) /* the value of a KV_RECORD_OP */
+#define KV_DATABASES 16             /* of a store; calls name one of them */
 /* One more, for users (kv/types/acl.h), which no call names. */
 #define KV_USERS KV_DATABASES
 #define KV_ALL_DATABASES (KV_DATABASES + 1)
 
-enum kv_command_type {
-    KV_SET = 1,
-    KV_CAS = 2,
-    KV_DELETE = 3,
-    KV_CALL = 4, /* everything else: the value is a call (kv/op/op.h), the key is empty */
+enum kv_record_type {
+    KV_RECORD_SET = 1,
+    KV_RECORD_CAS = 2,
+    KV_RECORD_DELETE = 3,
+    KV_RECORD_OP = 4, /* everything else: the value is a call (kv/op/op.h), the key is empty */
 };
 
-struct kv_call;
+struct kv_op;
 
-struct kv_command {
-    enum kv_command_type type;
+struct kv_record {
+    enum kv_record_type type;
     bool has_identity;
     uint64_t client, sequence; /* if has_identity */
     uint64_t ttl_ms;
@@ -46,8 +46,8 @@ struct kv_command {
     uint16_t key_size;
     uint32_t value_size;
     const uint8_t *key, *value; /* borrowed from the bytes that were decoded */
-    const struct kv_call *call; /* KV_CALL, before it is encoded: its value; otherwise NULL */
-    /* Not encoded: where the store looks for the key; kv_prefetch_commands() sets it. */
+    const struct kv_op *op;     /* KV_RECORD_OP, before it is encoded: its value; otherwise NULL */
+    /* Not encoded: where the store looks for the key; kv_prefetch_records() sets it. */
     uint32_t slot;
     uint64_t key_hash; /* 0: not known yet */
 };
@@ -55,19 +55,19 @@ struct kv_command {
 /* The command for a call that changes something. If an older command (set, cas, delete) means the
  * same, it is used: it takes fewer bytes, and every node can read it. The command borrows
  * `call`. */
-struct kv_command kv_command_of(const struct kv_call *call);
+struct kv_record kv_record_of(const struct kv_op *op);
 /* The type of that command. */
-enum kv_command_type kv_command_type_of(const struct kv_call *call);
+enum kv_record_type kv_record_type_of(const struct kv_op *op);
 /* The call that a decoded command stands for. */
-struct kv_call kv_command_call(const struct kv_command *command);
+struct kv_op kv_record_op(const struct kv_record *record);
 
 /* The size of the encoded command. */
-size_t kv_command_size(const struct kv_command *command);
+size_t kv_record_size(const struct kv_record *record);
 
-/* Writes kv_command_size() bytes, and returns that size. */
-size_t kv_command_encode(const struct kv_command *command, uint8_t *bytes);
+/* Writes kv_record_size() bytes, and returns that size. */
+size_t kv_record_encode(const struct kv_record *record, uint8_t *bytes);
 /* Writes everything before the value, and returns the size of that. */
-size_t kv_command_encode_front(const struct kv_command *command, uint8_t *bytes);
+size_t kv_record_encode_front(const struct kv_record *record, uint8_t *bytes);
 
 /* To check a long call takes long, and needs no store. So the checks get a breath of their own, which
  * they take after each KV_BREATH_BYTES (kv_allocator.breathe). Both the struct and `breathe` may be
@@ -80,12 +80,11 @@ struct kv_breath {
 
 /* Reads one command from the start of `bytes`. Returns its size, or 0 if there is no valid command:
  * if it is incomplete, has an unknown type or flag, sets a field that its type must leave 0, has a
- * value longer than KV_VALUE_SIZE_MAX (a KV_CALL: than KV_CALL_SIZE_MAX), or is a KV_CALL whose value
+ * value longer than KV_VALUE_SIZE_MAX (a KV_RECORD_OP: than KV_OP_SIZE_MAX), or is a KV_RECORD_OP whose value
  * is not a valid call that this program knows (kv/op/op.h). */
-size_t kv_command_check(const uint8_t *bytes, size_t size, struct kv_command *command,
-                        const struct kv_breath *breath);
-static inline size_t kv_command_decode(const uint8_t *bytes, size_t size,
-                                       struct kv_command *command)
+size_t kv_record_check(const uint8_t *bytes, size_t size, struct kv_record *record,
+                       const struct kv_breath *breath);
+static inline size_t kv_record_decode(const uint8_t *bytes, size_t size, struct kv_record *record)
 {
-    return kv_command_check(bytes, size, command, NULL);
+    return kv_record_check(bytes, size, record, NULL);
 }

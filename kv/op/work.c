@@ -12,7 +12,7 @@ uint64_t kv_work_done(const struct kv *kv)
 
 static bool is_change(const struct job *job)
 {
-    return job->call->opcode < KV_CALL_GET;
+    return job->op->opcode < KV_OP_GET;
 }
 
 uint64_t work_left(const struct kv *kv, const struct job *job)

@@ -127,15 +127,15 @@ static void note_key(struct draft_part *part, const struct kv_argument *key, boo
     part->slots[place.slot / 64] |= UINT64_C(1) << place.slot % 64;
 }
 
-static void note_keys(struct kv_draft *draft, const struct kv_call *call, bool are_new)
+static void note_keys(struct kv_draft *draft, const struct kv_op *op, bool are_new)
 {
     struct kv_argument argument;
     size_t offset = 0;
 
-    for (uint32_t i = 0; kv_call_next(call, &offset, &argument); i++) {
+    for (uint32_t i = 0; kv_op_next(op, &offset, &argument); i++) {
         memory_step(&draft->own->memory);
-        if (kv_call_has_key_at(call, i))
-            note_key(&draft->parts[job_database(call, i)], &argument, are_new);
+        if (kv_op_has_key_at(op, i))
+            note_key(&draft->parts[job_database(op, i)], &argument, are_new);
     }
 }
 
@@ -149,19 +149,19 @@ uint64_t kv_draft_version(struct kv_draft *draft, uint32_t database, const struc
     return found.item.version;
 }
 
-static bool is_about_all(const struct kv_call *call)
+static bool is_about_all(const struct kv_op *op)
 {
-    return call->opcode == KV_CALL_SCAN || call->opcode == KV_CALL_FIND ||
-           call->opcode == KV_CALL_KEYS || call->opcode == KV_CALL_RANDOM;
+    return op->opcode == KV_OP_SCAN || op->opcode == KV_OP_KEYS || op->opcode == KV_OP_DBSIZE ||
+           op->opcode == KV_OP_RANDOMKEY;
 }
 
-void kv_draft_cost(struct kv_draft *draft, const struct kv_call *call, struct kv_cost *cost)
+void kv_draft_cost(struct kv_draft *draft, const struct kv_op *op, struct kv_cost *cost)
 {
-    note_keys(draft, call, true);
-    if (is_about_all(call))
+    note_keys(draft, op, true);
+    if (is_about_all(op))
         *cost = (struct kv_cost){ 0 };
     else
-        kv_call_cost(draft->own, call, &(struct kv_in_flight){ .is_exact = true }, cost);
+        kv_op_cost(draft->own, op, &(struct kv_in_flight){ .is_exact = true }, cost);
 }
 
 uint64_t kv_draft_work(const struct kv_draft *draft)
@@ -169,14 +169,14 @@ uint64_t kv_draft_work(const struct kv_draft *draft)
     return draft->own->store->work - draft->own->store->work_before;
 }
 
-static void clear(struct kv_draft *draft, const struct kv_call *call,
+static void clear(struct kv_draft *draft, const struct kv_op *op,
                   const struct kv_listener *listener)
 {
-    const struct job job = { call, listener, draft->own->store->clock_ms, NULL };
-    bool is_for_all = call->numbers[0] != 0;
+    const struct job job = { op, listener, draft->own->store->clock_ms, NULL };
+    bool is_for_all = op->numbers[0] != 0;
 
     for (uint32_t i = 0; i < KV_DATABASES; i++) {
-        if (!is_for_all && i != call->database)
+        if (!is_for_all && i != op->database)
             continue;
         forget_keys(&draft->parts[i]);
         draft->parts[i].is_cleared = true;
@@ -185,48 +185,47 @@ static void clear(struct kv_draft *draft, const struct kv_call *call,
 }
 
 /* Each keeps the own database of its number, and these are exchanged as those of any store. */
-static void swap(struct kv_draft *draft, const struct kv_call *call,
-                 const struct kv_listener *listener)
+static void swap(struct kv_draft *draft, const struct kv_op *op, const struct kv_listener *listener)
 {
-    struct draft_part *one = &draft->parts[call->numbers[0]];
-    struct draft_part *other = &draft->parts[call->numbers[1]];
+    struct draft_part *one = &draft->parts[op->numbers[0]];
+    struct draft_part *other = &draft->parts[op->numbers[1]];
     const struct draft_part was_one = *one;
 
     *one = *other;
     *other = was_one;
-    one->own = kv_database_of(draft->own, (uint32_t)call->numbers[0]);
-    other->own = kv_database_of(draft->own, (uint32_t)call->numbers[1]);
-    kv_call(draft->own, call, listener);
+    one->own = kv_database_of(draft->own, (uint32_t)op->numbers[0]);
+    other->own = kv_database_of(draft->own, (uint32_t)op->numbers[1]);
+    kv_op_apply(draft->own, op, listener);
 }
 
-static void search(struct kv_draft *draft, const struct kv_call *call,
+static void search(struct kv_draft *draft, const struct kv_op *op,
                    const struct kv_listener *listener)
 {
-    struct draft_part *part = &draft->parts[call->database];
-    struct kv_call there = *call;
+    struct draft_part *part = &draft->parts[op->database];
+    struct kv_op there = *op;
 
     there.database = (uint32_t)(part->kv - part->kv->store->databases);
-    if (part->is_cleared && call->opcode == KV_CALL_SCAN)
-        kv_ask(draft->own, call, draft->own->store->clock_ms, listener);
+    if (part->is_cleared && op->opcode == KV_OP_SCAN)
+        kv_ask(draft->own, op, draft->own->store->clock_ms, listener);
     else
         draft_search(part, &there, listener);
 }
 
-void kv_draft_call(struct kv_draft *draft, const struct kv_call *call,
-                   const struct kv_listener *listener)
+void kv_draft_apply(struct kv_draft *draft, const struct kv_op *op,
+                    const struct kv_listener *listener)
 {
     assert(draft->has_begun);
-    assert(call->opcode != KV_CALL_TOGETHER && call->opcode != KV_CALL_SET_UNIX_TIME);
-    assert(call->opcode != KV_CALL_FIND);
-    if (is_about_all(call)) {
-        search(draft, call, listener);
-    } else if (call->opcode == KV_CALL_CLEAR) {
-        clear(draft, call, listener);
-    } else if (call->opcode == KV_CALL_SWAP) {
-        swap(draft, call, listener);
+    assert(op->opcode != KV_OP_MULTI && op->opcode != KV_OP_SET_UNIX_TIME);
+    assert(op->opcode != KV_OP_KEYS);
+    if (is_about_all(op)) {
+        search(draft, op, listener);
+    } else if (op->opcode == KV_OP_FLUSHDB) {
+        clear(draft, op, listener);
+    } else if (op->opcode == KV_OP_SWAPDB) {
+        swap(draft, op, listener);
     } else {
-        note_keys(draft, call, true);
-        kv_call(draft->own, call, listener);
-        note_keys(draft, call, false);
+        note_keys(draft, op, true);
+        kv_op_apply(draft->own, op, listener);
+        note_keys(draft, op, false);
     }
 }

@@ -3,7 +3,7 @@
  * clock, they give the same answers.
  *
  *     kv_draft_begin(draft, kv, clock_ms)
- *     kv_draft_call(draft, &call, &listener)            each sees the changes of the earlier ones
+ *     kv_draft_apply(draft, &call, &listener)            each sees the changes of the earlier ones
  *     kv_draft_end(draft)                               before the store changes
  *
  * A draft holds copies of only those keys that its calls have named. Values of more than 1 KiB are
@@ -37,9 +37,9 @@ uint64_t kv_draft_version(struct kv_draft *draft, uint32_t database, const struc
 /* What its calls so far add to kv_work_done(). */
 uint64_t kv_draft_work(const struct kv_draft *draft);
 
-/* kv_draft_cost() is kv_call_cost() for the next call of the draft. For a search, the size of the
- * answer is only known when it runs. kv_draft_call() carries out a call. It accepts neither
- * KV_CALL_TOGETHER nor KV_CALL_SET_UNIX_TIME, nor KV_CALL_FIND, since scans do the same. */
-void kv_draft_cost(struct kv_draft *draft, const struct kv_call *call, struct kv_cost *cost);
-void kv_draft_call(struct kv_draft *draft, const struct kv_call *call,
-                   const struct kv_listener *listener);
+/* kv_draft_cost() is kv_op_cost() for the next call of the draft. For a search, the size of the
+ * answer is only known when it runs. kv_draft_apply() carries out a call. It accepts neither
+ * KV_OP_MULTI nor KV_OP_SET_UNIX_TIME, nor KV_OP_KEYS, since scans do the same. */
+void kv_draft_cost(struct kv_draft *draft, const struct kv_op *op, struct kv_cost *cost);
+void kv_draft_apply(struct kv_draft *draft, const struct kv_op *op,
+                    const struct kv_listener *listener);

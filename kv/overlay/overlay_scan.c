@@ -24,14 +24,14 @@ static void each_own_key(const struct draft_part *draft, kv_visit *visit, void *
 
 /* Whether the draft has removed the key or changed its type, or the key has expired since the
  * store's last entry. */
-static bool is_removed(const struct draft_part *draft, const struct kv_call *call,
+static bool is_removed(const struct draft_part *draft, const struct kv_op *op,
                        const struct kv_answer *key)
 {
     const struct kv_argument argument = { key->bytes, key->size };
     struct found found;
 
     if (job_find(draft->own, &argument, &found))
-        return !job_scans_type(call, found.item.type);
+        return !job_scans_type(op, found.item.type);
     if (found.place.link != NULL || !job_find(draft->kv, &argument, &found))
         return true;
     return found.item.expires_ms != 0 && found.item.expires_ms <= draft->own->store->clock_ms;
@@ -43,7 +43,7 @@ static bool is_removed(const struct draft_part *draft, const struct kv_call *cal
  * copy, and the new ones are counted. */
 struct merge {
     const struct draft_part *draft;
-    const struct kv_call *call;
+    const struct kv_op *op;
     const struct kv_listener *listener;
     struct glob glob;
     bool has_pattern;
@@ -66,7 +66,7 @@ static void on_piece(void *context, const struct kv_answer *piece)
 
     if (i < 2)
         tell(merge, piece);
-    if (i <= 2 || is_removed(merge->draft, merge->call, piece))
+    if (i <= 2 || is_removed(merge->draft, merge->op, piece))
         return;
     assert(merge->found_count < sizeof merge->found / sizeof merge->found[0]);
     merge->found[merge->found_count++] = (struct kv_argument){ piece->bytes, piece->size };
@@ -88,11 +88,11 @@ static bool is_new(struct merge *merge, const struct kv_argument *key, const str
     memory_steps(&merge->draft->own->memory,
                  (FIND_STEPS_MAX - merge->glob.steps) / MEMORY_STEP_BYTES);
     merge->glob.steps = FIND_STEPS_MAX;
-    return job_scans_type(merge->call, value->type) &&
+    return job_scans_type(merge->op, value->type) &&
            !(job_find(merge->draft->kv, key, &found) &&
-             job_scans_type(merge->call, found.item.type)) &&
+             job_scans_type(merge->op, found.item.type)) &&
            (!merge->has_pattern || glob_matches(&merge->glob, key->bytes, key->size)) &&
-           job_may_show(merge->call, key->bytes, key->size, &merge->glob.steps);
+           job_may_show(merge->op, key->bytes, key->size, &merge->glob.steps);
 }
 
 static void count_new(void *context, const uint8_t *key, size_t key_size,
@@ -124,22 +124,22 @@ static bool is_untouched(const struct draft_part *draft)
            (stats.next_expiry_ms == 0 || stats.next_expiry_ms > draft->own->store->clock_ms);
 }
 
-static void scan(const struct draft_part *draft, const struct kv_call *call,
+static void scan(const struct draft_part *draft, const struct kv_op *op,
                  const struct kv_listener *listener)
 {
-    bool has_new = call->numbers[0] == 0 && (call->options & KV_NO_STRINGS) == 0;
+    bool has_new = op->numbers[0] == 0 && (op->options & KV_NO_STRINGS) == 0;
     struct kv_argument pattern = { 0 };
     struct merge merge;
     size_t offset = 0;
 
     merge.draft = draft;
-    merge.call = call;
+    merge.op = op;
     merge.listener = listener;
-    merge.has_pattern = kv_call_next(call, &offset, &pattern);
+    merge.has_pattern = kv_op_next(op, &offset, &pattern);
     merge.pieces = 0;
     merge.found_count = 0;
     merge.new_count = 0;
-    kv_ask(draft->kv, call, draft->own->store->clock_ms, &(struct kv_listener){ on_piece, &merge });
+    kv_ask(draft->kv, op, draft->own->store->clock_ms, &(struct kv_listener){ on_piece, &merge });
     if (merge.pieces == 1)
         return; /* the only piece is an error */
     merge.glob = (struct glob){ pattern.bytes, pattern.size, FIND_STEPS_MAX };
@@ -181,7 +181,7 @@ static void on_random(void *context, const struct kv_answer *piece)
 {
     struct choice *choice = (struct choice *)context;
 
-    if (piece->type != KV_ANSWER_BYTES || is_removed(choice->draft, choice->job->call, piece))
+    if (piece->type != KV_ANSWER_BYTES || is_removed(choice->draft, choice->job->op, piece))
         return;
     job_tell_answer(choice->job, piece);
     choice->is_made = true;
@@ -203,28 +203,28 @@ static void choose_key(const struct draft_part *draft, const struct job *job)
 {
     struct choice choice = { .draft = draft, .job = job };
     const struct kv_listener choosing = { on_random, &choice };
-    struct kv_call call = *job->call;
+    struct kv_op op = *job->op;
 
     for (int i = 0; i < RANDOM_TRIES && !choice.is_made && !draft->is_cleared;
-         i++, call.numbers[0] ^= i)
-        kv_ask(draft->kv, &call, job->clock_ms, &choosing);
+         i++, op.numbers[0] ^= i)
+        kv_ask(draft->kv, &op, job->clock_ms, &choosing);
     if (!choice.is_made)
         each_own_key(draft, choose_own, &choice);
     if (!choice.is_made)
         job_tell(job, KV_ANSWER_NULL);
 }
 
-void draft_search(struct draft_part *draft, const struct kv_call *call,
+void draft_search(struct draft_part *draft, const struct kv_op *op,
                   const struct kv_listener *listener)
 {
-    const struct job job = { call, listener, draft->own->store->clock_ms, NULL };
+    const struct job job = { op, listener, draft->own->store->clock_ms, NULL };
 
-    if (call->opcode == KV_CALL_KEYS)
+    if (op->opcode == KV_OP_DBSIZE)
         count_keys(draft, &job);
-    else if (call->opcode == KV_CALL_RANDOM)
+    else if (op->opcode == KV_OP_RANDOMKEY)
         choose_key(draft, &job);
     else if (is_untouched(draft))
-        kv_ask(draft->kv, call, job.clock_ms, listener);
+        kv_ask(draft->kv, op, job.clock_ms, listener);
     else
-        scan(draft, call, listener);
+        scan(draft, op, listener);
 }

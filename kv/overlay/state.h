@@ -22,5 +22,5 @@ struct kv_draft {
 };
 
 /* overlay_scan.c: SCAN, KEYS and RANDOM. */
-void draft_search(struct draft_part *draft, const struct kv_call *call,
+void draft_search(struct draft_part *draft, const struct kv_op *op,
                   const struct kv_listener *listener);

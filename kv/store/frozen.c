@@ -7,23 +7,23 @@ struct kv_frozen {
     uint32_t database, slot;
 };
 
-struct kv_frozen *kv_freeze(const struct kv *kv, const struct kv_call *call, uint64_t clock_ms)
+struct kv_frozen *kv_freeze(const struct kv *kv, const struct kv_op *op, uint64_t clock_ms)
 {
     static const uint8_t any_hash_key[KV_HASH_KEY_SIZE];
     const struct store *store = kv->store;
     const struct job job = {
-        .call = call,
+        .op = op,
         .clock_ms = clock_ms > store->clock_ms ? clock_ms : store->clock_ms,
     };
     struct kv_allocator allocator = store->memory.allocator;
     struct found found;
 
-    if (!job_find_first(kv_database(kv, call->database), &job, &found) ||
+    if (!job_find_first(kv_database(kv, op->database), &job, &found) ||
         found.item.type == KV_TYPE_STRING)
         return NULL;
     allocator.keep = NULL;
     struct kv *own = kv_new(&allocator, any_hash_key);
-    struct kv *database = kv_database_of(own, call->database);
+    struct kv *database = kv_database_of(own, op->database);
     struct place place = kv_find_place(database, found.item.key, found.item.key_size);
     const struct collection_value value = kv_collection_of(&found.item);
     database->items.pages = kv->items.pages;
@@ -35,7 +35,7 @@ struct kv_frozen *kv_freeze(const struct kv *kv, const struct kv_call *call, uin
     kv_borrow_item(database, &place, &found.item);
 
     struct kv_frozen *frozen = allocator.alloc(allocator.context, sizeof *frozen);
-    *frozen = (struct kv_frozen){ own, call->database, place.slot };
+    *frozen = (struct kv_frozen){ own, op->database, place.slot };
     return frozen;
 }
 
@@ -50,18 +50,18 @@ void kv_frozen_free(struct kv_frozen *frozen)
     allocator.release(allocator.context, frozen, sizeof *frozen);
 }
 
-bool kv_frozen_covers(const struct kv_frozen *frozen, const struct kv_call *call)
+bool kv_frozen_covers(const struct kv_frozen *frozen, const struct kv_op *op)
 {
-    const struct kv *database = kv_database(frozen->own, call->database);
+    const struct kv *database = kv_database(frozen->own, op->database);
     struct kv_argument argument;
     size_t offset = 0;
     bool has_key = false;
 
-    if (kv_call_changes(call) || call->opcode == KV_CALL_TOGETHER ||
-        call->opcode == KV_CALL_VERSION || call->opcode == KV_CALL_XREAD)
+    if (kv_op_is_write(op) || op->opcode == KV_OP_MULTI || op->opcode == KV_OP_WATCH ||
+        op->opcode == KV_OP_XREAD)
         return false;
-    for (uint32_t i = 0; kv_call_next(call, &offset, &argument); i++) {
-        if (!kv_call_has_key_at(call, i))
+    for (uint32_t i = 0; kv_op_next(op, &offset, &argument); i++) {
+        if (!kv_op_has_key_at(op, i))
             continue;
         if (kv_find_place(database, argument.bytes, argument.size).link == NULL)
             return false;

@@ -11,11 +11,11 @@ struct kv_frozen; /* opaque */
 
 /* Freezes the first key of `call`, as it is at `clock_ms`. NULL: it is a string, or missing. Free it
  * before `kv`. */
-struct kv_frozen *kv_freeze(const struct kv *kv, const struct kv_call *call, uint64_t clock_ms);
+struct kv_frozen *kv_freeze(const struct kv *kv, const struct kv_op *op, uint64_t clock_ms);
 void kv_frozen_free(struct kv_frozen *frozen); /* accepts NULL */
 
 /* Whether the call reads the elements, type or expiry of that key, and no other key. */
-bool kv_frozen_covers(const struct kv_frozen *frozen, const struct kv_call *call);
-/* The store to pass to kv_call_cost() and kv_ask() for such a call, with the clock 0. Its time stands
+bool kv_frozen_covers(const struct kv_frozen *frozen, const struct kv_op *op);
+/* The store to pass to kv_op_cost() and kv_ask() for such a call, with the clock 0. Its time stands
  * still. */
 const struct kv *kv_frozen_store(const struct kv_frozen *frozen);

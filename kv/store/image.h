@@ -47,7 +47,7 @@ struct kv_change_id {
 
 struct kv_image {
     uint64_t last_version, clock_ms, keys, digest;
-    /* Unix time minus the log clock (kv/op/op.h); 0 if the log has no KV_CALL_SET_UNIX_TIME. It is
+    /* Unix time minus the log clock (kv/op/op.h); 0 if the log has no KV_OP_SET_UNIX_TIME. It is
      * newer than the format above, and not part of it: the caller must store it as well. */
     int64_t unix_ms;
     /* No later change is part of the image (kv/store/change_feed.h). The same goes for it. */

@@ -499,10 +499,10 @@ void kv_begin(struct kv *kv, uint64_t clock_ms)
     }
 }
 
-void kv_apply(struct kv *kv, const struct kv_command *command, const struct kv_listener *listener)
+void kv_apply(struct kv *kv, const struct kv_record *record, const struct kv_listener *listener)
 {
-    const struct kv_call call = kv_command_call(command);
-    kv_call(kv, &call, listener);
+    const struct kv_op op = kv_record_op(record);
+    kv_op_apply(kv, &op, listener);
 }
 
 struct kv_item kv_item_at(const struct kv *kv, uint32_t item)

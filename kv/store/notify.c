@@ -19,13 +19,13 @@ void job_publish(struct kv *kv, const struct job *job)
 
     job_arguments(job, arguments, 2);
     const struct kv_message message = {
-        .is_sharded = job->call->numbers[0] != 0,
+        .is_sharded = job->op->numbers[0] != 0,
         .channel = arguments[0],
         .text = arguments[1],
     };
     job_tell_answer(job, &(struct kv_answer){ .type = KV_ANSWER_NUMBER,
                                               .form = KV_FORM_SUBSCRIBERS,
-                                              .number = job->call->numbers[0],
+                                              .number = job->op->numbers[0],
                                               .bytes = message.channel.bytes,
                                               .size = message.channel.size });
     if (observer != NULL && observer->on_message != NULL)
@@ -61,49 +61,49 @@ static bool is_dead(const struct kv *kv, const struct place *place)
 }
 
 /* A key that leaves for another name is told of first, as in Redis. */
-static void tell_source(const struct kv *kv, const struct kv_call *call)
+static void tell_source(const struct kv *kv, const struct kv_op *op)
 {
-    const struct job job = { .call = call };
+    const struct job job = { .op = op };
     struct kv_argument from;
 
     job_arguments(&job, &from, 1);
-    tell(kv_database(kv, call->database),
-         call->opcode == KV_CALL_RENAME ? "grename_from" : "gmove_from", &from, 0);
+    tell(kv_database(kv, op->database), op->opcode == KV_OP_RENAME ? "grename_from" : "gmove_from",
+         &from, 0);
 }
 
 /* The events of calls on lists and sorted sets that an option changes; NULL: it does not. */
-static const char *event_of_option(const struct kv_call *call)
+static const char *event_of_option(const struct kv_op *op)
 {
     static const struct {
         enum kv_opcode opcode;
         uint16_t option;
         const char *event;
     } events[] = {
-        { KV_CALL_LPUSH, KV_AT_RIGHT, "lrpush" },
-        { KV_CALL_LPOP, KV_AT_RIGHT, "lrpop" },
-        { KV_CALL_LMPOP, KV_AT_RIGHT, "lrpop" },
-        { KV_CALL_ZPOP, KV_AT_RIGHT, "zzpopmax" },
-        { KV_CALL_ZMPOP, KV_AT_RIGHT, "zzpopmax" },
-        { KV_CALL_ZADD, KV_ADD_SCORE, "zzincr" },
-        { KV_CALL_ZREMRANGE, KV_BY_SCORE, "zzremrangebyscore" },
-        { KV_CALL_ZREMRANGE, KV_BY_NAME, "zzremrangebylex" },
+        { KV_OP_LPUSH, KV_AT_RIGHT, "lrpush" },
+        { KV_OP_LPOP, KV_AT_RIGHT, "lrpop" },
+        { KV_OP_LMPOP, KV_AT_RIGHT, "lrpop" },
+        { KV_OP_ZPOP, KV_AT_RIGHT, "zzpopmax" },
+        { KV_OP_ZMPOP, KV_AT_RIGHT, "zzpopmax" },
+        { KV_OP_ZADD, KV_ADD_SCORE, "zzincr" },
+        { KV_OP_ZREMRANGE, KV_BY_SCORE, "zzremrangebyscore" },
+        { KV_OP_ZREMRANGE, KV_BY_NAME, "zzremrangebylex" },
     };
 
     for (size_t i = 0; i < sizeof events / sizeof events[0]; i++)
-        if (call->opcode == events[i].opcode && (call->options & events[i].option) != 0)
+        if (op->opcode == events[i].opcode && (op->options & events[i].option) != 0)
             return events[i].event;
     return NULL;
 }
 
 /* An element or member that one key gives to another: what has happened to this key. */
-static const char *event_of_move(const struct kv_call *call, const struct kv_argument *key)
+static const char *event_of_move(const struct kv_op *op, const struct kv_argument *key)
 {
-    const struct job job = { .call = call };
+    const struct job job = { .op = op };
     struct kv_argument from;
 
     job_arguments(&job, &from, 1);
     const bool gives = job_is_same(&from, key);
-    if (call->opcode == KV_CALL_SMOVE)
+    if (op->opcode == KV_OP_SMOVE)
         return gives ? "ssrem" : "ssadd";
     if (gives)
         return job_has(&job, KV_AT_RIGHT) ? "lrpop" : "llpop";
@@ -111,19 +111,19 @@ static const char *event_of_move(const struct kv_call *call, const struct kv_arg
 }
 
 /* Whether a list gives an element to itself. */
-static bool turns(const struct kv_call *call)
+static bool turns(const struct kv_op *op)
 {
-    const struct job job = { .call = call };
+    const struct job job = { .op = op };
     struct kv_argument keys[2];
 
-    if (call->opcode != KV_CALL_LMOVE)
+    if (op->opcode != KV_OP_LMOVE)
         return false;
     job_arguments(&job, keys, 2);
     return job_is_same(&keys[0], &keys[1]);
 }
 
 /* Most calls have one event, whatever they do. NULL: it is told elsewhere. */
-static const char *event_of(const struct kv_call *call, const struct kv_argument *key)
+static const char *event_of(const struct kv_op *op, const struct kv_argument *key)
 {
     static const char *const of_groups[] = {
         [KV_GROUP_CREATE] = "txgroup-create",
@@ -142,41 +142,41 @@ static const char *event_of(const struct kv_call *call, const struct kv_argument
         [KV_SETS_UNITE] = "zzunionstore",
         [KV_SETS_SUBTRACT] = "zzdiffstore",
     };
-    const char *event = event_of_option(call);
+    const char *event = event_of_option(op);
 
-    if (call->opcode == KV_CALL_SSTORE)
-        return stores[call->numbers[0]];
-    if (call->opcode == KV_CALL_ZSTORE)
-        return scored[call->numbers[0]];
-    if (call->opcode == KV_CALL_XGROUP)
-        return of_groups[call->numbers[0]];
-    if (call->opcode == KV_CALL_SMOVE || call->opcode == KV_CALL_LMOVE)
-        return event_of_move(call, key);
-    return event != NULL ? event : job_event(call);
+    if (op->opcode == KV_OP_SSTORE)
+        return stores[op->numbers[0]];
+    if (op->opcode == KV_OP_ZSTORE)
+        return scored[op->numbers[0]];
+    if (op->opcode == KV_OP_XGROUP)
+        return of_groups[op->numbers[0]];
+    if (op->opcode == KV_OP_SMOVE || op->opcode == KV_OP_LMOVE)
+        return event_of_move(op, key);
+    return event != NULL ? event : job_event(op);
 }
 
 void observe_write(const struct kv *kv, const struct place *place)
 {
-    const struct kv_call *call = kv->store->observed;
+    const struct kv_op *op = kv->store->observed;
     const struct kv_argument key = { place->key, place->key_size };
     const uint64_t version = kv->store->last_version + 1;
-    const bool sets_time = (call->options & (KV_AT_FROM_NOW | KV_AT_UNIX)) != 0 ||
-                           ((call->options & KV_AT_OLD) != 0 && call->numbers[0] != 0);
-    const char *event = event_of(call, &key);
+    const bool sets_time = (op->options & (KV_AT_FROM_NOW | KV_AT_UNIX)) != 0 ||
+                           ((op->options & KV_AT_OLD) != 0 && op->numbers[0] != 0);
+    const char *event = event_of(op, &key);
 
     bool has_died = place->link != NULL && is_dead(kv, place);
-    bool moves = call->opcode == KV_CALL_RENAME || call->opcode == KV_CALL_MOVE;
+    bool moves = op->opcode == KV_OP_RENAME || op->opcode == KV_OP_MOVE;
     if (has_died) /* it is not freed any more */
         tell(kv, "xexpired", &key, 0);
-    if (place->link == NULL || has_died || moves || call->opcode == KV_CALL_COPY)
+    if (place->link == NULL || has_died || moves || op->opcode == KV_OP_COPY)
         tell(kv, "nnew", &key,
              version); /* as in Redis, which removes a key before it moves another there */
     if (moves)
-        tell_source(kv, call);
-    if (call->opcode == KV_CALL_GET_EXPIRE && !sets_time)
+        tell_source(kv, op);
+    if (op->opcode == KV_OP_GETEX && !sets_time)
         event = "gpersist";
-    if (turns(call))
-        tell(kv, (call->options & KV_TO_RIGHT) != 0 ? "lrpush" : "llpush", &key, version);
+    if (turns(op))
+        tell(kv, (op->options & KV_TO_RIGHT) != 0 ? "lrpush" : "llpush", &key, version);
     if (event != NULL)
         tell(kv, event, &key, version);
     if (sets_time && event != NULL && *event == '$')
@@ -194,7 +194,7 @@ void observe_removal(const struct kv *kv, const struct place *place)
 {
     const enum kv_opcode opcode = kv->store->observed->opcode;
 
-    if (opcode != KV_CALL_RENAME && opcode != KV_CALL_MOVE)
+    if (opcode != KV_OP_RENAME && opcode != KV_OP_MOVE)
         tell(kv, "gdel", &(struct kv_argument){ place->key, place->key_size }, 0);
 }
 

@@ -1,4 +1,4 @@
-/* What a store tells besides the answers to calls: the messages of KV_CALL_PUBLISH, and the events of
+/* What a store tells besides the answers to calls: the messages of KV_OP_PUBLISH, and the events of
  * keys. Every store that applies the same log tells the same, in the same order. A draft tells
  * nothing, since its calls enter the log later.
  *

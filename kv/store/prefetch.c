@@ -101,7 +101,7 @@ void kv_prefetch_growth(const struct kv *kv, const struct kv_key *keys, uint32_t
 }
 
 /* Prefetches only the first key of a call. A call with many keys prefetches the others itself. */
-void kv_prefetch_commands(const struct kv *kv, struct kv_command *commands, uint32_t count)
+void kv_prefetch_records(const struct kv *kv, struct kv_record *records, uint32_t count)
 {
     struct kv_key keys[KV_PREFETCH_MAX];
 
@@ -109,15 +109,15 @@ void kv_prefetch_commands(const struct kv *kv, struct kv_command *commands, uint
     if (count == 0)
         return;
     for (uint32_t i = 0; i < count; i++) {
-        const struct kv_command *command = &commands[i];
-        keys[i] = command->type == KV_CALL
-                      ? kv_call_key(command->value)
-                      : (struct kv_key){ .bytes = command->key, .size = command->key_size };
+        const struct kv_record *record = &records[i];
+        keys[i] = record->type == KV_RECORD_OP
+                      ? kv_op_key(record->value)
+                      : (struct kv_key){ .bytes = record->key, .size = record->key_size };
     }
     kv_prefetch(kv, keys, count);
     kv_prefetch_growth(kv, keys, count);
     for (uint32_t i = 0; i < count; i++) {
-        commands[i].slot = keys[i].slot;
-        commands[i].key_hash = keys[i].hash;
+        records[i].slot = keys[i].slot;
+        records[i].key_hash = keys[i].hash;
     }
 }

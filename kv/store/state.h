@@ -97,7 +97,7 @@ struct store {
     const struct kv_listener *counted;  /* who gets the answer that is counted; or NULL */
     uint64_t told;                      /* its bytes so far */
     const struct kv_observer *observer; /* or NULL */
-    const struct kv_call *observed; /* that is carried out; NULL: nobody wants to know its events */
+    const struct kv_op *observed; /* that is carried out; NULL: nobody wants to know its events */
     struct changes own_changes;
     const struct changes *changes; /* for readers: a draft has those of the real store */
     bool is_saving;

@@ -166,15 +166,15 @@ void job_set_user(struct kv *kv, const struct job *job)
     size_t offset = 0;
 
     kv->store->observed = NULL; /* this is no event of a key */
-    (void)kv_call_next(job->call, &offset, &name);
+    (void)kv_op_next(job->op, &offset, &name);
     (void)job_find(users, &name, &user);
     const struct kv_argument before = rights_of(&user, &name);
-    const size_t room = before.size + job->call->arguments_size + sizeof KV_DEFAULT_RIGHTS;
+    const size_t room = before.size + job->op->arguments_size + sizeof KV_DEFAULT_RIGHTS;
     uint8_t *rights = job_scratch(users, room);
     uint32_t size = before.size;
     const char *refusal = NULL;
     memcpy(rights, before.bytes, size);
-    while (refusal == NULL && kv_call_next(job->call, &offset, &word))
+    while (refusal == NULL && kv_op_next(job->op, &offset, &word))
         refusal = kv_change_rights(rights, &size, &word);
     if (refusal == NULL && size > KV_USER_RIGHTS_MAX)
         refusal = "ERR a user has at most 16384 bytes of rules";
@@ -208,13 +208,13 @@ void job_delete_users(struct kv *kv, const struct job *job)
     int64_t count = 0;
 
     kv->store->observed = NULL;
-    while (kv_call_next(job->call, &offset, &name)) {
+    while (kv_op_next(job->op, &offset, &name)) {
         if (!job_find(users, &name, &user))
             continue;
         job_remove(users, &user.place);
         count++;
     }
-    if (count > 0 && users->keys == 0 && (job->call->options & KV_KEEP_DEFAULT) != 0)
+    if (count > 0 && users->keys == 0 && (job->op->options & KV_KEEP_DEFAULT) != 0)
         store_default(users);
     job_tell_number(job, count);
     if (count > 0)
@@ -222,19 +222,19 @@ void job_delete_users(struct kv *kv, const struct job *job)
 }
 
 /* Whether all names and words have a size that they may have. */
-bool job_users_are_proper(const struct kv_call *call)
+bool job_users_are_proper(const struct kv_op *op)
 {
-    const bool are_names = call->opcode == KV_CALL_DELETE_USERS;
+    const bool are_names = op->opcode == KV_OP_ACL_DELUSER;
     struct kv_argument argument;
     size_t offset = 0;
 
-    for (uint32_t i = 0; kv_call_next(call, &offset, &argument); i++)
+    for (uint32_t i = 0; kv_op_next(op, &offset, &argument); i++)
         if (argument.size == 0 || ((are_names || i == 0) && argument.size > KV_USER_NAME_MAX) ||
             memchr(argument.bytes, ' ', argument.size) != NULL ||
             memchr(argument.bytes, '\0', argument.size) != NULL ||
             (*argument.bytes == '!' && argument.size != KV_USER_HASH_SIZE))
             return false;
-    return call->arguments_size <= KV_USER_RIGHTS_MAX;
+    return op->arguments_size <= KV_USER_RIGHTS_MAX;
 }
 
 /* -- All of them ------------------------------------------------------------------------------- */

@@ -20,11 +20,11 @@ void kv_field_encode(const struct kv_field *field, uint8_t bytes[KV_FIELD_SIZE])
 }
 
 /* Reads the next field. Returns false if there is none or it is not valid. */
-static bool next_field(const struct kv_call *call, size_t *at, struct kv_field *field)
+static bool next_field(const struct kv_op *op, size_t *at, struct kv_field *field)
 {
     struct kv_argument argument;
 
-    if (!kv_call_next(call, at, &argument) || argument.size != KV_FIELD_SIZE)
+    if (!kv_op_next(op, at, &argument) || argument.size != KV_FIELD_SIZE)
         return false;
     const uint8_t *bytes = argument.bytes;
     *field = (struct kv_field){
@@ -41,35 +41,35 @@ static bool next_field(const struct kv_call *call, size_t *at, struct kv_field *
 }
 
 /* Sets `at` to the first argument after the key. */
-static void start(const struct kv_call *call, size_t *at)
+static void start(const struct kv_op *op, size_t *at)
 {
     struct kv_argument key;
 
     *at = 0;
-    (void)kv_call_next(call, at, &key);
+    (void)kv_op_next(op, at, &key);
 }
 
-bool job_fields_are_proper(const struct kv_call *call)
+bool job_fields_are_proper(const struct kv_op *op)
 {
     struct kv_field field;
     size_t at;
 
-    start(call, &at);
-    for (uint32_t i = 1; i < call->count; i++)
-        if (!next_field(call, &at, &field) ||
-            (call->opcode == KV_CALL_GET_FIELDS && field.action != KV_FIELD_GET))
+    start(op, &at);
+    for (uint32_t i = 1; i < op->count; i++)
+        if (!next_field(op, &at, &field) ||
+            (op->opcode == KV_OP_BITFIELD_RO && field.action != KV_FIELD_GET))
             return false;
     return true;
 }
 
-uint64_t job_fields_end(const struct kv_call *call)
+uint64_t job_fields_end(const struct kv_op *op)
 {
     struct kv_field field;
     uint64_t end = 0;
     size_t at;
 
-    start(call, &at);
-    while (next_field(call, &at, &field)) {
+    start(op, &at);
+    while (next_field(op, &at, &field)) {
         uint64_t own = (field.offset + field.bits + 7) / 8;
         end = field.action != KV_FIELD_GET && own > end ? own : end;
     }
@@ -123,26 +123,26 @@ void job_get_fields(const struct kv *kv, const struct job *job)
     size_t at;
 
     (void)job_find_first(kv, job, &found);
-    job_tell_array(job, job->call->count - 1);
-    start(job->call, &at);
-    while (next_field(job->call, &at, &field)) {
+    job_tell_array(job, job->op->count - 1);
+    start(job->op, &at);
+    while (next_field(job->op, &at, &field)) {
         job_tell_number(job, (int64_t)load(&field, found.item.value, found.item.value_size));
         kv_step(kv, 0);
     }
 }
 
-static bool fields_change(const struct kv_call *call, const struct kv_item *item)
+static bool fields_change(const struct kv_op *op, const struct kv_item *item)
 {
     struct kv_field field;
     wide number;
     size_t at;
 
-    start(call, &at);
-    while (next_field(call, &at, &field))
+    start(op, &at);
+    while (next_field(op, &at, &field))
         if (field.action != KV_FIELD_GET &&
             change(&field, load(&field, item->value, item->value_size), &number))
             return true;
-    return job_fields_end(call) > item->value_size;
+    return job_fields_end(op) > item->value_size;
 }
 
 /* A value whose fields change: a copy, or the stored one. */
@@ -191,7 +191,7 @@ static void begin_change(const struct job *job, struct target *target)
     const uint32_t old_size = target->old.item.value_size;
 
     if (!job_has(job, KV_IN_PARTS) || old_size <= PART_SIZE ||
-        job->call->count - 1 > old_size / PART_SIZE) {
+        job->op->count - 1 > old_size / PART_SIZE) {
         target->copy = job_scratch(kv, target->size);
         memcpy(target->copy, target->old.item.value, old_size);
         memset(target->copy + old_size, 0, target->size - old_size);
@@ -214,16 +214,16 @@ void job_change_fields(struct kv *kv, const struct job *job)
     size_t at;
 
     (void)job_find_first(kv, job, &target.old);
-    const uint64_t old_size = target.old.item.value_size, end = job_fields_end(job->call);
+    const uint64_t old_size = target.old.item.value_size, end = job_fields_end(job->op);
     const uint64_t size = end > old_size ? end : old_size;
     if (!job_may_stretch(kv, job, old_size, size))
         return;
     target.size = (uint32_t)size;
-    if (fields_change(job->call, &target.old.item))
+    if (fields_change(job->op, &target.old.item))
         begin_change(job, &target);
-    job_tell_array(job, job->call->count - 1);
-    start(job->call, &at);
-    while (next_field(job->call, &at, &field)) {
+    job_tell_array(job, job->op->count - 1);
+    start(job->op, &at);
+    while (next_field(job->op, &at, &field)) {
         wide was = load(&field, value_of(&target), size), number;
         kv_step(kv, 0);
         if (field.action != KV_FIELD_GET && !change(&field, was, &number)) {

@@ -14,24 +14,24 @@ static uint32_t bit_at(const uint8_t *bytes, uint64_t bit)
 void job_get_bit(const struct kv *kv, const struct job *job)
 {
     struct found found;
-    uint64_t bit = (uint64_t)job->call->numbers[0];
+    uint64_t bit = (uint64_t)job->op->numbers[0];
 
     (void)job_find_first(kv, job, &found);
     job_tell_number(job, bit / 8 < found.item.value_size ? bit_at(found.item.value, bit) : 0);
 }
 
-static bool bit_changes(const struct kv_call *call, const struct kv_item *item)
+static bool bit_changes(const struct kv_op *op, const struct kv_item *item)
 {
-    const uint64_t bit = (uint64_t)call->numbers[0];
+    const uint64_t bit = (uint64_t)op->numbers[0];
 
-    return bit / 8 >= item->value_size || bit_at(item->value, bit) != call->numbers[1];
+    return bit / 8 >= item->value_size || bit_at(item->value, bit) != op->numbers[1];
 }
 
 void job_set_bit(struct kv *kv, const struct job *job)
 {
     struct found old;
-    uint64_t bit = (uint64_t)job->call->numbers[0];
-    uint32_t wanted = (uint32_t)job->call->numbers[1];
+    uint64_t bit = (uint64_t)job->op->numbers[0];
+    uint32_t wanted = (uint32_t)job->op->numbers[1];
 
     (void)job_find_first(kv, job, &old);
     uint64_t old_size = old.item.value_size;
@@ -40,7 +40,7 @@ void job_set_bit(struct kv *kv, const struct job *job)
     uint32_t was = is_within ? bit_at(old.item.value, bit) : 0;
     if (!job_may_stretch(kv, job, old_size, size))
         return;
-    if (bit_changes(job->call, &old.item)) {
+    if (bit_changes(job->op, &old.item)) {
         uint8_t byte = is_within ? old.item.value[bit / 8] : 0;
         if (was != wanted)
             byte ^= (uint8_t)(0x80u >> bit % 8);
@@ -76,15 +76,15 @@ static void combine(const struct kv *kv, uint8_t *bits, const struct kv_item *it
 
 void job_combine_bits(struct kv *kv, const struct job *job)
 {
-    const enum kv_combination how = (enum kv_combination)job->call->numbers[0];
+    const enum kv_combination how = (enum kv_combination)job->op->numbers[0];
     struct kv_argument to, key;
     struct found found;
     struct keys keys = { 0 };
     uint64_t size = 0, shortest = UINT64_MAX, all = 0;
 
-    (void)job_next_key(kv, job->call, 1, &keys, &to);
+    (void)job_next_key(kv, job->op, 1, &keys, &to);
     const struct keys sources = keys;
-    while (job_next_key(kv, job->call, 1, &keys, &key)) {
+    while (job_next_key(kv, job->op, 1, &keys, &key)) {
         (void)job_find(kv, &key, &found);
         size = found.item.value_size > size ? found.item.value_size : size;
         shortest = found.item.value_size < shortest ? found.item.value_size : shortest;
@@ -97,7 +97,7 @@ void job_combine_bits(struct kv *kv, const struct job *job)
      * NOT. */
     memset(bits, how == KV_COMBINE_AND || how == KV_COMBINE_NOT ? 0xff : 0, size);
     keys = sources;
-    while (job_next_key(kv, job->call, 1, &keys, &key)) {
+    while (job_next_key(kv, job->op, 1, &keys, &key)) {
         (void)job_find(kv, &key, &found);
         combine(kv, bits, &found.item, how);
     }
@@ -169,8 +169,8 @@ static struct range in_bits(struct range bytes)
 /* The range of bits that the call names. */
 static struct range named_bits(const struct job *job, uint64_t size, bool is_strict)
 {
-    return job_has(job, KV_IN_BITS) ? job_range(job->call, size * 8, is_strict)
-                                    : in_bits(job_range(job->call, size, is_strict));
+    return job_has(job, KV_IN_BITS) ? job_range(job->op, size * 8, is_strict)
+                                    : in_bits(job_range(job->op, size, is_strict));
 }
 
 static void note_read(const struct kv *kv, const struct job *job, uint64_t size)

@@ -11,10 +11,10 @@
 /* Costs are computed before the type is checked. A key of another type then counts as missing. */
 static void open_found(const struct kv *kv, const struct job *job, struct opened *opened)
 {
-    const enum kv_type type = job_value_type(job->call);
+    const enum kv_type type = job_value_type(job->op);
     struct collection_value value = { type, false, (const uint8_t *)"", 0 };
 
-    if (opened->found.item.version != 0 && job_takes_type(job->call, opened->found.item.type))
+    if (opened->found.item.version != 0 && job_takes_type(job->op, opened->found.item.type))
         value = kv_collection_of(&opened->found.item);
     opened->has_changed = false;
     collection_open(&opened->elements, kv->items.pages, &value);
@@ -142,12 +142,12 @@ void job_tell_result(const struct kv *kv, const struct job *job, job_combine *co
 /* -- Adding and removing ----------------------------------------------------------------------- */
 
 /* Sets `at` to the first argument after the key. */
-static void skip_key(const struct kv_call *call, size_t *at)
+static void skip_key(const struct kv_op *op, size_t *at)
 {
     struct kv_argument key;
 
     *at = 0;
-    (void)kv_call_next(call, at, &key);
+    (void)kv_op_next(op, at, &key);
 }
 
 bool job_has_too_long(const struct job *job)
@@ -156,7 +156,7 @@ bool job_has_too_long(const struct job *job)
     uint32_t longest = 0;
     size_t at;
 
-    for (skip_key(job->call, &at); kv_call_next(job->call, &at, &argument);)
+    for (skip_key(job->op, &at); kv_op_next(job->op, &at, &argument);)
         longest = argument.size > longest ? argument.size : longest;
     return job_is_too_long(job, longest);
 }
@@ -164,7 +164,7 @@ bool job_has_too_long(const struct job *job)
 /* Fields with their values, or members. A member that is already there changes nothing. */
 void job_put_elements(struct kv *kv, const struct job *job)
 {
-    const bool has_values = job_value_type(job->call) == KV_TYPE_HASH;
+    const bool has_values = job_value_type(job->op) == KV_TYPE_HASH;
     const bool is_new_only = !has_values || job_has(job, KV_IF_ABSENT);
     struct element element = { 0 };
     struct lookup lookup;
@@ -175,9 +175,9 @@ void job_put_elements(struct kv *kv, const struct job *job)
     if (job_has_too_long(job))
         return;
     job_open(kv, job, &opened);
-    skip_key(job->call, &at);
-    while (kv_call_next(job->call, &at, &element.name) &&
-           (!has_values || kv_call_next(job->call, &at, &element.value))) {
+    skip_key(job->op, &at);
+    while (kv_op_next(job->op, &at, &element.name) &&
+           (!has_values || kv_op_next(job->op, &at, &element.value))) {
         const bool is_new = !collection_look_up(&opened.elements, &element.name, &lookup);
         if (is_new || !is_new_only)
             job_put_there(kv, &opened, &lookup, &element);
@@ -199,8 +199,8 @@ void job_remove_elements(struct kv *kv, const struct job *job)
     size_t at;
 
     job_open(kv, job, &opened);
-    skip_key(job->call, &at);
-    while (kv_call_next(job->call, &at, &name)) {
+    skip_key(job->op, &at);
+    while (kv_op_next(job->op, &at, &name)) {
         if (!opened.has_changed && !collection_get(&opened.elements, &name, &old))
             continue;
         job_begin_change(kv, &opened);
@@ -230,15 +230,15 @@ static void tell_each(const struct kv *kv, const struct job *job,
     size_t at;
 
     job_open(kv, job, &opened);
-    skip_key(job->call, &at);
-    while (kv_call_next(job->call, &at, &name))
+    skip_key(job->op, &at);
+    while (kv_op_next(job->op, &at, &name))
         tell(job, collection_get(&opened.elements, &name, &found) ? &found : NULL);
 }
 
 /* Of a member of a sorted set, the score. */
 static void tell_value(const struct job *job, const struct element *found)
 {
-    if (found != NULL && job_value_type(job->call) == KV_TYPE_SORTED_SET)
+    if (found != NULL && job_value_type(job->op) == KV_TYPE_SORTED_SET)
         job_tell_score(job, found->score, KV_FORM_DOUBLE);
     else if (found != NULL)
         job_tell_bytes(job, found->value.bytes, found->value.size);
@@ -263,7 +263,7 @@ void job_get_value(const struct kv *kv, const struct job *job)
 
 void job_get_values(const struct kv *kv, const struct job *job)
 {
-    job_tell_array(job, job->call->count - 1);
+    job_tell_array(job, job->op->count - 1);
     tell_each(kv, job, tell_value);
 }
 
@@ -279,7 +279,7 @@ void job_has_element(const struct kv *kv, const struct job *job)
 
 void job_has_elements(const struct kv *kv, const struct job *job)
 {
-    job_tell_array(job, job->call->count - 1);
+    job_tell_array(job, job->op->count - 1);
     tell_each(kv, job, tell_presence);
 }
 
@@ -370,8 +370,8 @@ static uint32_t any_below(uint32_t count, uint64_t *random)
 void job_random_elements(const struct kv *kv, const struct job *job)
 {
     const bool with_values = job_has(job, KV_WITH_VALUES), has_count = job_has(job, KV_TO_GIVEN);
-    const int64_t wanted = job_wanted(job->call);
-    uint64_t random = job_mix((uint64_t)job->call->numbers[0]);
+    const int64_t wanted = job_wanted(job->op);
+    uint64_t random = job_mix((uint64_t)job->op->numbers[0]);
     struct element element;
     struct opened opened;
 
@@ -398,8 +398,8 @@ void job_random_elements(const struct kv *kv, const struct job *job)
 void job_pop_members(struct kv *kv, const struct job *job)
 {
     const bool has_count = job_has(job, KV_TO_GIVEN);
-    const int64_t wanted = job_wanted(job->call);
-    uint64_t random = (uint64_t)job->call->numbers[0];
+    const int64_t wanted = job_wanted(job->op);
+    uint64_t random = (uint64_t)job->op->numbers[0];
     struct element member;
     struct opened set;
 
@@ -457,9 +457,9 @@ static void tell_match(void *context, const struct element *element)
     if ((scan->matches[i / 64] >> i % 64 & 1) == 0 || scan->told == scan->matched)
         return;
     tell_name(scan->job, element);
-    if (job_value_type(scan->job->call) == KV_TYPE_HASH)
+    if (job_value_type(scan->job->op) == KV_TYPE_HASH)
         tell_value(scan->job, element);
-    else if (job_value_type(scan->job->call) == KV_TYPE_SORTED_SET)
+    else if (job_value_type(scan->job->op) == KV_TYPE_SORTED_SET)
         job_tell_score(scan->job, element->score, KV_FORM_PLAIN);
     scan->told++;
 }
@@ -470,7 +470,7 @@ static void tell_match(void *context, const struct element *element)
 static uint32_t find_matches(struct scan *scan, const struct collection *collection,
                              uint32_t cursor)
 {
-    const int64_t wanted = scan->job->call->numbers[1];
+    const int64_t wanted = scan->job->op->numbers[1];
     uint32_t steps = 0;
 
     do {
@@ -489,16 +489,16 @@ static uint32_t find_matches(struct scan *scan, const struct collection *collect
 
 void job_scan_elements(const struct kv *kv, const struct job *job)
 {
-    const uint32_t from = (uint32_t)job->call->numbers[0];
-    const uint32_t pieces = job_value_type(job->call) == KV_TYPE_SET ? 1 : 2;
+    const uint32_t from = (uint32_t)job->op->numbers[0];
+    const uint32_t pieces = job_value_type(job->op) == KV_TYPE_SET ? 1 : 2;
     struct scan scan = { .job = job };
     struct kv_argument pattern = { 0 };
     struct opened opened;
     size_t at;
 
     job_open(kv, job, &opened);
-    skip_key(job->call, &at);
-    scan.has_pattern = kv_call_next(job->call, &at, &pattern);
+    skip_key(job->op, &at);
+    scan.has_pattern = kv_op_next(job->op, &at, &pattern);
     scan.glob = (struct glob){ pattern.bytes, pattern.size, SCAN_STEPS_MAX };
     uint32_t next = find_matches(&scan, &opened.elements, from);
     job_count_search(kv, job, scan.visited, SCAN_STEPS_MAX - scan.glob.steps);

@@ -1,6 +1,6 @@
 /* Calls about expiries, and the conversion between the two clocks: keys expire by the log clock,
  * but clients use Unix time. The store's `unix_ms` is Unix time minus the log clock, and 0 until
- * the log has a KV_CALL_SET_UNIX_TIME. */
+ * the log has a KV_OP_SET_UNIX_TIME. */
 #include <assert.h>
 
 #include "kv/op/context.h"
@@ -13,18 +13,18 @@ static int64_t signed_ms(uint64_t ms)
 }
 
 /* As in Redis, Unix times have 63 bits. Later times cannot be expressed. */
-bool job_expires_ms(const struct kv *kv, const struct kv_call *call, uint64_t *expires_ms)
+bool job_expires_ms(const struct kv *kv, const struct kv_op *op, uint64_t *expires_ms)
 {
-    int64_t now, then = call->numbers[0], left;
+    int64_t now, then = op->numbers[0], left;
 
     *expires_ms = 0;
-    if ((call->options & KV_AT_OLD) != 0)
+    if ((op->options & KV_AT_OLD) != 0)
         *expires_ms = kv_expires_ms(kv->store->clock_ms, (uint64_t)then);
-    if ((call->options & (KV_AT_FROM_NOW | KV_AT_UNIX)) == 0)
+    if ((op->options & (KV_AT_FROM_NOW | KV_AT_UNIX)) == 0)
         return true;
     if (__builtin_add_overflow(signed_ms(kv->store->clock_ms), kv->store->unix_ms, &now))
         return false;
-    if ((call->options & KV_AT_FROM_NOW) != 0 && __builtin_add_overflow(now, then, &then))
+    if ((op->options & KV_AT_FROM_NOW) != 0 && __builtin_add_overflow(now, then, &then))
         return false;
     if (__builtin_sub_overflow(then, now, &left))
         left = then < now ? 0 : INT64_MAX;
@@ -38,7 +38,7 @@ bool job_expires_ms(const struct kv *kv, const struct kv_call *call, uint64_t *e
 bool job_expires_later(const struct kv *kv, const struct job *job, uint64_t *expires_ms)
 {
     bool has_time = job_has(job, KV_AT_FROM_NOW | KV_AT_UNIX);
-    if ((!has_time || job->call->numbers[0] > 0) && job_expires_ms(kv, job->call, expires_ms))
+    if ((!has_time || job->op->numbers[0] > 0) && job_expires_ms(kv, job->op, expires_ms))
         return true;
     job_tell_error(job, KV_BAD_TIME);
     return false;
@@ -65,7 +65,7 @@ int64_t job_left_ms(const struct job *job, uint64_t expires_ms)
 
 void job_set_unix_time(struct kv *kv, const struct job *job)
 {
-    kv->store->unix_ms = job->call->numbers[0];
+    kv->store->unix_ms = job->op->numbers[0];
     job_tell(job, KV_ANSWER_OK);
 }
 
@@ -98,7 +98,7 @@ void job_expire(struct kv *kv, const struct job *job)
     struct found found;
     uint64_t expires_ms;
 
-    if (!job_expires_ms(kv, job->call, &expires_ms)) {
+    if (!job_expires_ms(kv, job->op, &expires_ms)) {
         job_tell_error(job, KV_BAD_TIME);
         return;
     }
@@ -128,25 +128,25 @@ static bool has_ended(const struct kv *kv, const struct kv_argument *key, uint64
            found.item.expires_ms <= clock_ms;
 }
 
-bool kv_call_meets_ended(const struct kv *kv, const struct kv_call *call, uint64_t clock_ms)
+bool kv_op_hits_expired_key(const struct kv *kv, const struct kv_op *op, uint64_t clock_ms)
 {
     struct kv_argument argument;
     struct watched watched = { 0 };
-    struct kv_call inner;
+    struct kv_op inner;
     size_t offset = 0;
 
-    for (uint32_t i = 0; kv_call_next(call, &offset, &argument); i++)
-        if (kv_call_has_key_at(call, i) &&
-            has_ended(kv_database(kv, job_database(call, i)), &argument, clock_ms))
+    for (uint32_t i = 0; kv_op_next(op, &offset, &argument); i++)
+        if (kv_op_has_key_at(op, i) &&
+            has_ended(kv_database(kv, job_database(op, i)), &argument, clock_ms))
             return true;
-    if (call->opcode != KV_CALL_TOGETHER)
+    if (op->opcode != KV_OP_MULTI)
         return false;
-    while (job_next_watched(call, &watched))
+    while (job_next_watched(op, &watched))
         if (has_ended(kv_database(kv, watched.database), &watched.key, clock_ms))
             return true;
-    job_together_start(call, &offset);
-    while (job_together_next(call, &offset, &inner))
-        if (kv_call_meets_ended(kv, &inner, clock_ms))
+    job_together_start(op, &offset);
+    while (job_together_next(op, &offset, &inner))
+        if (kv_op_hits_expired_key(kv, &inner, clock_ms))
             return true;
     return false;
 }

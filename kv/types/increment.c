@@ -60,7 +60,7 @@ static bool add(const struct job *job, const struct kv_argument *old, enum kv_er
         job_tell_error(job, not_a_number);
         return false;
     }
-    if (__builtin_add_overflow(number, job->call->numbers[0], &sum->number)) {
+    if (__builtin_add_overflow(number, job->op->numbers[0], &sum->number)) {
         job_tell_error(job, KV_OVERFLOW);
         return false;
     }

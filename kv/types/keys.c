@@ -8,8 +8,7 @@ static bool may_copy(const struct kv *kv, const struct job *job, const struct kv
 {
     const struct collection_value value = kv_collection_of(item);
     const struct collection_sums sums = collection_sums(&value);
-    const uint64_t work =
-        job->call->opcode == KV_CALL_COPY ? work_to_walk(sums.count, sums.bytes) : 0;
+    const uint64_t work = job->op->opcode == KV_OP_COPY ? work_to_walk(sums.count, sums.bytes) : 0;
 
     return work_take(kv, job, work + (uint64_t)item->value_size * WORK_BYTE);
 }
@@ -51,7 +50,7 @@ void job_rename(struct kv *kv, const struct job *job)
 
 void job_copy(struct kv *kv, const struct job *job)
 {
-    struct kv *to = kv_database_of(kv, job_database(job->call, 1));
+    struct kv *to = kv_database_of(kv, job_database(job->op, 1));
     struct kv_argument arguments[2]; /* key, new key */
     struct found old, new;
 
@@ -69,7 +68,7 @@ void job_copy(struct kv *kv, const struct job *job)
 
 void job_move(struct kv *kv, const struct job *job)
 {
-    struct kv *to = kv_database_of(kv, job_database(job->call, 1));
+    struct kv *to = kv_database_of(kv, job_database(job->op, 1));
     struct kv_argument arguments[2]; /* key, new key */
     struct found old, new;
 

@@ -112,8 +112,8 @@ static void tell_part(const struct job *job, uint32_t from, uint32_t size)
  * send them. */
 static void tell_matches(const struct job *job, const struct common *common)
 {
-    const int64_t least = job->call->numbers[0];
-    const bool with_sizes = job->call->numbers[1] == KV_COMMON_MATCHES_AND_SIZES;
+    const int64_t least = job->op->numbers[0];
+    const bool with_sizes = job->op->numbers[1] == KV_COMMON_MATCHES_AND_SIZES;
     uint32_t i = common->a_size, j = common->b_size, count = 0;
     struct match match;
 
@@ -157,9 +157,9 @@ void job_common(const struct kv *kv, const struct job *job)
     compare(&common);
     kv_step(kv, (size_t)WORK_BYTE * common.a_size * common.b_size);
     work_count(kv, job, (uint64_t)WORK_BYTE * common.a_size * common.b_size);
-    if (job->call->numbers[1] == KV_COMMON_BYTES)
+    if (job->op->numbers[1] == KV_COMMON_BYTES)
         tell_sequence(job, &common);
-    else if (job->call->numbers[1] == KV_COMMON_SIZE)
+    else if (job->op->numbers[1] == KV_COMMON_SIZE)
         job_tell_number(job, common.length);
     else
         tell_matches(job, &common);

@@ -4,9 +4,9 @@
 #include "kv/op/context.h"
 #include "kv/op/work.h"
 
-struct range job_places(const struct kv_call *call, uint32_t count)
+struct range job_places(const struct kv_op *op, uint32_t count)
 {
-    int64_t from = call->numbers[0], to = call->numbers[1];
+    int64_t from = op->numbers[0], to = op->numbers[1];
 
     from = from < 0 ? from + count : from;
     to = to < 0 ? to + count : to;
@@ -20,7 +20,7 @@ struct range job_places(const struct kv_call *call, uint32_t count)
 /* The place that the call's first number means. Returns false if the list has no such place. */
 static bool find_place(const struct job *job, uint32_t count, uint32_t *place)
 {
-    int64_t index = job->call->numbers[0];
+    int64_t index = job->op->numbers[0];
 
     index = index < 0 ? index + count : index;
     *place = (uint32_t)index;
@@ -63,8 +63,8 @@ void job_push(struct kv *kv, const struct job *job)
         return;
     uint32_t count = collection_count(&list.elements);
     const bool is_wanted = count > 0 || !job_has(job, KV_IF_PRESENT);
-    (void)kv_call_next(job->call, &at, &element); /* the key */
-    while (is_wanted && kv_call_next(job->call, &at, &element)) {
+    (void)kv_op_next(job->op, &at, &element); /* the key */
+    while (is_wanted && kv_op_next(job->op, &at, &element)) {
         insert(kv, &list, job_has(job, KV_AT_RIGHT) ? count : 0, &element);
         count++;
     }
@@ -91,7 +91,7 @@ static void pop(struct kv *kv, const struct job *job, struct opened *list, int64
 
 void job_pop(struct kv *kv, const struct job *job)
 {
-    const int64_t wanted = job_wanted(job->call);
+    const int64_t wanted = job_wanted(job->op);
     struct opened list;
 
     job_open(kv, job, &list);
@@ -106,12 +106,12 @@ void job_pop(struct kv *kv, const struct job *job)
 /* From the first of the lists that has elements. */
 void job_pop_any(struct kv *kv, const struct job *job)
 {
-    const int64_t wanted = job_wanted(job->call);
+    const int64_t wanted = job_wanted(job->op);
     struct kv_argument key;
     struct opened list;
     size_t at = 0;
 
-    while (kv_call_next(job->call, &at, &key)) {
+    while (kv_op_next(job->op, &at, &key)) {
         job_open_key(kv, job, &key, &list);
         const uint32_t count = collection_count(&list.elements);
         if (count == 0)
@@ -192,7 +192,7 @@ void job_trim(struct kv *kv, const struct job *job)
 
     job_open(kv, job, &list);
     const uint32_t count = collection_count(&list.elements);
-    const struct range kept = job_places(job->call, count);
+    const struct range kept = job_places(job->op, count);
     const uint32_t end = (uint32_t)(kept.from + kept.size);
     cut(kv, &list, end, count - end);
     cut(kv, &list, 0, (uint32_t)kept.from);
@@ -222,7 +222,7 @@ void job_get_elements(const struct kv *kv, const struct job *job)
     struct walk walk;
 
     job_open(kv, job, &list);
-    const struct range range = job_places(job->call, collection_count(&list.elements));
+    const struct range range = job_places(job->op, collection_count(&list.elements));
     job_tell_array(job, (uint32_t)range.size);
     collection_walk(&walk, &list.elements, (uint32_t)range.from, (uint32_t)range.size, false);
     while (collection_next(&walk, &element))
@@ -245,31 +245,31 @@ static uint32_t find_next(struct walk *walk, const struct kv_argument *wanted)
 }
 
 /* How many elements the call looks at, at most. */
-static uint64_t search_max(const struct kv_call *call)
+static uint64_t search_max(const struct kv_op *op)
 {
     struct kv_argument arguments[3]; /* key, element, how many to look at */
 
-    if (call->opcode != KV_CALL_LPOS || call->count < 3)
+    if (op->opcode != KV_OP_LPOS || op->count < 3)
         return UINT32_MAX;
-    job_arguments(&(struct job){ .call = call }, arguments, 3);
+    job_arguments(&(struct job){ .op = op }, arguments, 3);
     const uint64_t most = bytes_load(arguments[2].bytes, 8);
     return most > 0 && most < UINT32_MAX ? most : UINT32_MAX;
 }
 
 /* The call's first number without its sign, which says from which end it searches. */
-static uint64_t magnitude(const struct kv_call *call)
+static uint64_t magnitude(const struct kv_op *op)
 {
-    return call->numbers[0] < 0 ? 0 - (uint64_t)call->numbers[0] : (uint64_t)call->numbers[0];
+    return op->numbers[0] < 0 ? 0 - (uint64_t)op->numbers[0] : (uint64_t)op->numbers[0];
 }
 
 /* After how many matches the call has enough. */
-static uint64_t matches_max(const struct kv_call *call)
+static uint64_t matches_max(const struct kv_op *op)
 {
-    if (call->opcode == KV_CALL_LINSERT)
+    if (op->opcode == KV_OP_LINSERT)
         return 1;
-    if (call->opcode == KV_CALL_LREM)
-        return call->numbers[0] == 0 ? UINT64_MAX : magnitude(call);
-    return job_wanted(call) == 0 ? UINT64_MAX : magnitude(call) - 1 + (uint64_t)job_wanted(call);
+    if (op->opcode == KV_OP_LREM)
+        return op->numbers[0] == 0 ? UINT64_MAX : magnitude(op);
+    return job_wanted(op) == 0 ? UINT64_MAX : magnitude(op) - 1 + (uint64_t)job_wanted(op);
 }
 
 /* The elements that are equal to the call's second argument, as far as it searches. */
@@ -296,19 +296,19 @@ static uint64_t length_of(const struct collection *list)
 }
 
 /* Many runs are not cut: the list is built anew. */
-static uint64_t work_to_remove(const struct kv_call *call, uint64_t runs, uint64_t length)
+static uint64_t work_to_remove(const struct kv_op *op, uint64_t runs, uint64_t length)
 {
     const uint64_t cuts = work_times(runs, CUT_LENGTH);
 
-    return call->opcode != KV_CALL_LREM ? 0 : 2 * (cuts < length ? cuts : length);
+    return op->opcode != KV_OP_LREM ? 0 : 2 * (cuts < length ? cuts : length);
 }
 
 /* Stops when it has passed more than `length_max`. */
 static struct matches find_matches(const struct job *job, const struct collection *list,
                                    uint64_t length_max)
 {
-    const bool is_backwards = job->call->numbers[0] < 0;
-    const uint64_t most = matches_max(job->call), seen_max = search_max(job->call);
+    const bool is_backwards = job->op->numbers[0] < 0;
+    const uint64_t most = matches_max(job->op), seen_max = search_max(job->op);
     const uint32_t count = collection_count(list);
     const uint32_t seen = seen_max < count ? (uint32_t)seen_max : count;
     struct kv_argument arguments[2]; /* key, element */
@@ -340,7 +340,7 @@ static struct matches find_matches(const struct job *job, const struct collectio
 static bool is_too_long(const struct job *job, const struct collection *list,
                         const struct matches *found)
 {
-    if (job->call->opcode != KV_CALL_LREM)
+    if (job->op->opcode != KV_OP_LREM)
         return found->passed > OLD_LENGTH_MAX;
     return found->passed + found->runs * CUT_LENGTH > OLD_LENGTH_MAX &&
            length_of(list) > OLD_LENGTH_MAX;
@@ -351,7 +351,7 @@ static bool is_too_long(const struct job *job, const struct collection *list,
 static bool search(const struct kv *kv, const struct job *job, const struct collection *list,
                    struct matches *found)
 {
-    const bool is_old = !kv->store->limits.is_level_5 && job->call->opcode != KV_CALL_LPOS;
+    const bool is_old = !kv->store->limits.is_level_5 && job->op->opcode != KV_OP_LPOS;
     const uint64_t length_max = is_old ? OLD_LENGTH_MAX : work_left(kv, job) * LENGTH_A_WORK;
 
     *found = find_matches(job, list, length_max);
@@ -360,28 +360,28 @@ static bool search(const struct kv *kv, const struct job *job, const struct coll
         work_refuse(job, is_old ? KV_BOUND_OLD_SEARCH : KV_BOUND_WORK);
         return false;
     }
-    return work_take(kv, job, work_to_remove(job->call, found->runs, length_of(list)));
+    return work_take(kv, job, work_to_remove(job->op, found->runs, length_of(list)));
 }
 
 /* Most searches end early, and those of a pipeline are to share entries. So a change is guessed to be as
  * little work as is safe if each goes to the end. Not so for nodes below level 5, which it would stall. */
 uint64_t cost_search(const struct estimate *estimate)
 {
-    const struct kv_call *call = estimate->call;
+    const struct kv_op *op = estimate->op;
     struct opened list;
 
-    job_open_key(estimate->kv, &(struct job){ .call = call }, &estimate->key, &list);
+    job_open_key(estimate->kv, &(struct job){ .op = op }, &estimate->key, &list);
     const uint64_t all = collection_count(&list.elements) + estimate->in_flight.grown;
-    const uint64_t count = search_max(call) < all ? search_max(call) : all;
+    const uint64_t count = search_max(op) < all ? search_max(op) : all;
     const uint64_t some = work_times(count, collection_longest(&list.elements) + ELEMENT_LENGTH);
     uint64_t length = length_of(&list.elements) + estimate->in_flight.collection;
 
-    if (call->opcode == KV_CALL_LPOS && some < length)
+    if (op->opcode == KV_OP_LPOS && some < length)
         length = some;
     if (!estimate->kv->store->limits.is_level_5 && length > OLD_LENGTH_MAX)
         length = OLD_LENGTH_MAX;
-    estimate->cost->work = length / LENGTH_A_WORK + work_to_remove(call, matches_max(call), length);
-    if (estimate->kv->store->limits.is_level_5 && call->opcode != KV_CALL_LPOS)
+    estimate->cost->work = length / LENGTH_A_WORK + work_to_remove(op, matches_max(op), length);
+    if (estimate->kv->store->limits.is_level_5 && op->opcode != KV_OP_LPOS)
         estimate->cost->work /= KV_WORK_MAX / 2 / KV_BATCH_WORK;
     return count;
 }
@@ -483,7 +483,7 @@ void job_remove_equal(struct kv *kv, const struct job *job)
  * many are, 0: all. An array starts with its length, so the matches are counted first. */
 void job_find_element(const struct kv *kv, const struct job *job)
 {
-    const uint64_t skipped = magnitude(job->call) - 1;
+    const uint64_t skipped = magnitude(job->op) - 1;
     struct opened list;
     struct walk walk;
 
@@ -499,7 +499,7 @@ void job_find_element(const struct kv *kv, const struct job *job)
     else if (told == 0)
         job_tell(job, KV_ANSWER_NULL);
     collection_walk(&walk, &list.elements, found.from, found.to - found.from,
-                    job->call->numbers[0] < 0);
+                    job->op->numbers[0] < 0);
     for (uint32_t i = 0; told > 0 && i < found.count; i++) {
         const uint32_t place = find_next(&walk, &found.wanted);
         if (i >= skipped)

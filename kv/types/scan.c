@@ -75,16 +75,15 @@ static bool step(struct key_walk *walk, table_visit *visit, void *context)
 
 /* -- SCAN and FIND ----------------------------------------------------------------------------- */
 
-bool job_may_show(const struct kv_call *call, const uint8_t *key, uint32_t key_size,
-                  uint64_t *steps)
+bool job_may_show(const struct kv_op *op, const uint8_t *key, uint32_t key_size, uint64_t *steps)
 {
     struct kv_argument pattern;
     size_t offset = 0;
 
-    if (call->count < 2)
+    if (op->count < 2)
         return true;
-    (void)kv_call_next(call, &offset, &pattern);
-    while (kv_call_next(call, &offset, &pattern)) {
+    (void)kv_op_next(op, &offset, &pattern);
+    while (kv_op_next(op, &offset, &pattern)) {
         struct glob glob = { pattern.bytes, pattern.size, *steps };
         const bool is_match = glob_matches(&glob, key, key_size);
         *steps = glob.steps;
@@ -117,15 +116,15 @@ struct search {
 
 static bool matches(struct search *search, const struct kv_item *item)
 {
-    const struct kv_call *call = search->job->call;
+    const struct kv_op *op = search->job->op;
     const uint64_t steps = search->glob.steps;
 
     if ((item->expires_ms != 0 && item->expires_ms <= search->kv->store->clock_ms) ||
-        !job_scans_type(call, item->type))
+        !job_scans_type(op, item->type))
         return false;
     const bool is_match =
         (!search->has_pattern || glob_matches(&search->glob, item->key, item->key_size)) &&
-        job_may_show(call, item->key, item->key_size, &search->glob.steps);
+        job_may_show(op, item->key, item->key_size, &search->glob.steps);
     kv_step(search->kv, item->key_size + steps - search->glob.steps);
     return is_match;
 }
@@ -167,7 +166,7 @@ static void start(struct search *search, const struct kv *kv, const struct job *
     size_t offset = 0;
 
     *search = (struct search){ .job = job, .kv = kv };
-    search->has_pattern = kv_call_next(job->call, &offset, &pattern);
+    search->has_pattern = kv_op_next(job->op, &offset, &pattern);
     search->glob = (struct glob){ pattern.bytes, pattern.size, steps };
 }
 
@@ -182,8 +181,8 @@ void job_tell_cursor(const struct job *job, uint64_t cursor)
  * there with new steps. */
 void job_scan(const struct kv *kv, const struct job *job)
 {
-    int64_t wanted = job->call->numbers[1] < SCAN_KEYS_MAX ? job->call->numbers[1] : SCAN_KEYS_MAX;
-    struct key_walk from = walk_from(kv, (uint64_t)job->call->numbers[0]);
+    int64_t wanted = job->op->numbers[1] < SCAN_KEYS_MAX ? job->op->numbers[1] : SCAN_KEYS_MAX;
+    struct key_walk from = walk_from(kv, (uint64_t)job->op->numbers[0]);
     struct search search;
 
     start(&search, kv, job, SCAN_STEPS_MAX);
@@ -302,7 +301,7 @@ static uint32_t choose_item(const struct kv *kv, uint64_t random)
 
 void job_random(const struct kv *kv, const struct job *job)
 {
-    uint64_t random = job_mix((uint64_t)job->call->numbers[0]);
+    uint64_t random = job_mix((uint64_t)job->op->numbers[0]);
     uint32_t item = ITEM_NONE;
 
     for (int i = 0; i < CHOICE_TRIES && item == ITEM_NONE && kv->keys > 0; i++) {

@@ -54,10 +54,10 @@ static void open_sources(const struct kv *kv, const struct job *job, uint32_t fi
     size_t at = 0;
 
     *sources = (struct sources){ .pages = kv->items.pages };
-    sources->count = job->call->count / group - first;
+    sources->count = job->op->count / group - first;
     sources->list = (struct source *)memory_alloc(&sources->pages->memory,
                                                   sources->count * sizeof *sources->list);
-    for (uint32_t i = 0; kv_call_next(job->call, &at, &argument); i++) {
+    for (uint32_t i = 0; kv_op_next(job->op, &at, &argument); i++) {
         if (i / group < first)
             continue;
         struct source *source = &sources->list[i / group - first];
@@ -197,12 +197,12 @@ static void build(struct sources *sources, uint32_t end, enum kv_type type,
 static bool combine(const struct kv *kv, const struct job *job, uint32_t first,
                     struct collection *result)
 {
-    const bool has_scores = job_takes_type(job->call, KV_TYPE_SORTED_SET);
+    const bool has_scores = job_takes_type(job->op, KV_TYPE_SORTED_SET);
     struct sources sources;
 
     open_sources(kv, job, first, has_scores ? 2 : 1, &sources);
-    sources.how = (enum kv_set_combination)job->call->numbers[0];
-    sources.scores = (enum kv_aggregate)job->call->numbers[1];
+    sources.how = (enum kv_set_combination)job->op->numbers[0];
+    sources.scores = (enum kv_aggregate)job->op->numbers[1];
     sources.from = sources.how == KV_SETS_INTERSECT ? find_smallest(&sources) : 0;
     const uint32_t end = sources.how == KV_SETS_UNITE ? sources.count : sources.from + 1;
     const bool is_allowed = may_combine(kv, job, &sources, end);
@@ -214,7 +214,7 @@ static bool combine(const struct kv *kv, const struct job *job, uint32_t first,
 
 void job_combine_sets(const struct kv *kv, const struct job *job)
 {
-    const bool has_scores = job_takes_type(job->call, KV_TYPE_SORTED_SET);
+    const bool has_scores = job_takes_type(job->op, KV_TYPE_SORTED_SET);
 
     job_tell_result(kv, job, combine, has_scores ? job_tell_scored : job_tell_members);
 }
@@ -227,7 +227,7 @@ void job_store_sets(struct kv *kv, const struct job *job)
 /* With a limit it may end early, so only the members up to that are sure to be looked for. */
 void job_count_common(const struct kv *kv, const struct job *job)
 {
-    const uint64_t most = job->call->numbers[0] > 0 ? (uint64_t)job->call->numbers[0] : UINT64_MAX;
+    const uint64_t most = job->op->numbers[0] > 0 ? (uint64_t)job->op->numbers[0] : UINT64_MAX;
     const uint64_t work_max = work_left(kv, job);
     uint64_t common = 0, work = 0;
     struct sources sources;

@@ -264,7 +264,7 @@ static bool choose_id(const struct kv *kv, const struct job *job, const struct k
 static uint32_t trim(struct kv *kv, const struct job *job, struct stream *stream,
                      const struct kv_argument *least)
 {
-    const int64_t kept = job->call->numbers[0], most = job->call->numbers[1];
+    const int64_t kept = job->op->numbers[0], most = job->op->numbers[1];
     uint32_t removed = 0;
 
     if (!job_has(job, KV_TO_GIVEN) && least->size == 0)
@@ -288,12 +288,12 @@ static uint32_t trim(struct kv *kv, const struct job *job, struct stream *stream
 }
 
 /* Packs the arguments from the fourth on. */
-static struct kv_argument pack_fields(const struct kv_call *call, uint8_t *bytes)
+static struct kv_argument pack_fields(const struct kv_op *op, uint8_t *bytes)
 {
     struct kv_argument argument, fields = { bytes, 0 };
     size_t at = 0;
 
-    for (uint32_t i = 0; kv_call_next(call, &at, &argument); i++)
+    for (uint32_t i = 0; kv_op_next(op, &at, &argument); i++)
         if (i >= 3)
             fields.size += string_pack(&argument, bytes + fields.size);
     return fields;
@@ -302,8 +302,8 @@ static struct kv_argument pack_fields(const struct kv_call *call, uint8_t *bytes
 void job_add_entry(struct kv *kv, const struct job *job)
 {
     const size_t size =
-        job->call->arguments_size + job->call->count; /* enough, with STREAM_SHARED too */
-    struct kv_argument arguments[3];                  /* key, id, the least id to be kept */
+        job->op->arguments_size + job->op->count; /* enough, with STREAM_SHARED too */
+    struct kv_argument arguments[3];              /* key, id, the least id to be kept */
     struct stream stream;
     struct stream_id id;
 
@@ -318,7 +318,7 @@ void job_add_entry(struct kv *kv, const struct job *job)
         return;
     const struct stream_name name = stream_name_of_id(&id);
     uint8_t *bytes = job_scratch(kv, 2 * size);
-    struct element entry = { .name = bytes_of(&name), .value = pack_fields(job->call, bytes) };
+    struct element entry = { .name = bytes_of(&name), .value = pack_fields(job->op, bytes) };
     if (!job_is_too_long(job, element_size(KV_TYPE_STREAM, &entry))) {
         entry.value = stream_share_names(kv, &stream, &entry.value, bytes + size);
         (void)job_put(kv, &stream.opened, &entry);
@@ -350,10 +350,10 @@ void job_delete_entries(struct kv *kv, const struct job *job)
     int64_t removed = 0;
     size_t at = 0;
 
-    (void)kv_call_next(job->call, &at, &argument);
+    (void)kv_op_next(job->op, &at, &argument);
     stream_open(kv, job, &argument, &stream);
     const struct stream_id last = stream_last(&stream);
-    while (kv_call_next(job->call, &at, &argument)) {
+    while (kv_op_next(job->op, &at, &argument)) {
         const struct stream_id id = stream_read_id(&argument);
         const struct stream_name name = stream_name_of_id(&id);
         const struct kv_argument bytes = bytes_of(&name);
@@ -377,7 +377,7 @@ void job_delete_entries(struct kv *kv, const struct job *job)
  * highest that was deleted. */
 void job_set_last_id(struct kv *kv, const struct job *job)
 {
-    const uint64_t added = (uint64_t)job->call->numbers[0];
+    const uint64_t added = (uint64_t)job->op->numbers[0];
     const bool has_added = job_has(job, KV_TO_GIVEN);
     struct kv_argument arguments[3]; /* key, id, deleted id */
     struct stream stream;
@@ -440,7 +440,7 @@ void job_count_entries(const struct kv *kv, const struct job *job)
 /* The entries from one id to another, both included; at most as many as the number says. */
 struct range job_entries(const struct job *job, const struct stream *stream)
 {
-    const int64_t most = job->call->numbers[0];
+    const int64_t most = job->op->numbers[0];
     struct kv_argument arguments[3]; /* key, ids */
 
     job_arguments(job, arguments, 3);
@@ -459,7 +459,7 @@ void job_get_entries(const struct kv *kv, const struct job *job)
 
     job_arguments(job, &key, 1);
     stream_open(kv, job, &key, &stream);
-    if (job->call->numbers[0] == 0 && stream_exists(&stream))
+    if (job->op->numbers[0] == 0 && stream_exists(&stream))
         job_tell(job, KV_ANSWER_NULL_ARRAY);
     else
         stream_tell_entries(job, &stream, job_entries(job, &stream));
@@ -471,7 +471,7 @@ static struct range news(const struct job *job, const struct stream *stream,
                          const struct kv_argument *after)
 {
     const uint32_t end = collection_count(&stream->opened.elements);
-    const int64_t most = job->call->numbers[0];
+    const int64_t most = job->op->numbers[0];
     uint32_t from = end;
 
     if (after->size == 16) {
@@ -491,8 +491,8 @@ static void tell_ids(const struct kv *kv, const struct job *job)
     uint8_t bytes[16];
     size_t at = 0;
 
-    job_tell_array(job, job->call->count / 2);
-    while (kv_call_next(job->call, &at, &key) && kv_call_next(job->call, &at, &after)) {
+    job_tell_array(job, job->op->count / 2);
+    while (kv_op_next(job->op, &at, &key) && kv_op_next(job->op, &at, &after)) {
         struct stream_id id = changes_last(kv);
         if (after.size == 16) {
             id = stream_read_id(&after);
@@ -537,7 +537,7 @@ void job_read_streams(const struct kv *kv, const struct job *job)
     int64_t told = 0;
     size_t at = 0;
 
-    while (kv_call_next(job->call, &at, &key) && kv_call_next(job->call, &at, &after)) {
+    while (kv_op_next(job->op, &at, &key) && kv_op_next(job->op, &at, &after)) {
         const uint64_t count = count_news(kv, job, &key, &after);
         if (kv_is_changes(&key) && count == CHANGES_MISSING) {
             changes_tell_missing(kv, job);
@@ -552,7 +552,7 @@ void job_read_streams(const struct kv *kv, const struct job *job)
     if (told == 0)
         return;
     job_tell_answer(job, &(struct kv_answer){ KV_ANSWER_STREAMS, .number = told });
-    for (at = 0; kv_call_next(job->call, &at, &key) && kv_call_next(job->call, &at, &after);) {
+    for (at = 0; kv_op_next(job->op, &at, &key) && kv_op_next(job->op, &at, &after);) {
         if (count_news(kv, job, &key, &after) == 0)
             continue;
         job_tell_answer(job, &(struct kv_answer){ KV_ANSWER_STREAM, .number = 2 });
@@ -615,7 +615,7 @@ void stream_tells_entries(const struct estimate *estimate, const struct stream *
 
 void cost_get_entries(const struct estimate *estimate)
 {
-    const struct job job = { .call = estimate->call };
+    const struct job job = { .op = estimate->op };
     struct stream stream;
 
     stream_open(estimate->kv, &job, &estimate->key, &stream);
@@ -624,12 +624,12 @@ void cost_get_entries(const struct estimate *estimate)
 
 void cost_read_streams(const struct estimate *estimate)
 {
-    const struct job job = { .call = estimate->call };
+    const struct job job = { .op = estimate->op };
     struct kv_argument key, after;
     struct stream stream;
     size_t at = 0;
 
-    while (kv_call_next(estimate->call, &at, &key) && kv_call_next(estimate->call, &at, &after)) {
+    while (kv_op_next(estimate->op, &at, &key) && kv_op_next(estimate->op, &at, &after)) {
         estimate->cost->told += key.size;
         if (kv_is_changes(&key)) {
             stream_tells(estimate, changes_told(estimate, &after));

@@ -87,7 +87,7 @@ uint32_t changes_count_news(const struct kv *kv, const struct job *job,
 {
     struct news news;
 
-    return find_news(kv, after, job->call->numbers[0], &news) ? news.count : CHANGES_MISSING;
+    return find_news(kv, after, job->op->numbers[0], &news) ? news.count : CHANGES_MISSING;
 }
 
 void changes_tell_news(const struct kv *kv, const struct job *job, const struct kv_argument *after)
@@ -95,7 +95,7 @@ void changes_tell_news(const struct kv *kv, const struct job *job, const struct 
     struct change change;
     struct news news;
 
-    (void)find_news(kv, after, job->call->numbers[0], &news);
+    (void)find_news(kv, after, job->op->numbers[0], &news);
     job_tell_array(job, news.count);
     for (uint32_t i = 0; i < news.count && changes_next(&news.from, &change); i++)
         tell_change(job, &change);
@@ -137,7 +137,7 @@ uint64_t changes_told(const struct estimate *estimate, const struct kv_argument 
 
     if (estimate->in_flight.grown > 0) /* by changes that are still to come */
         return TOLD_MAX + CHANGE_TOLD + KV_KEY_SIZE_MAX;
-    return find_news(estimate->kv, after, estimate->call->numbers[0], &news) ? news.told : 0;
+    return find_news(estimate->kv, after, estimate->op->numbers[0], &news) ? news.told : 0;
 }
 
 /* -- XINFO STREAM ------------------------------------------------------------------------------ */
@@ -160,7 +160,7 @@ void changes_tell_info(const struct kv *kv, const struct job *job)
     struct changes_walk walk = all, last;
     struct change first = { .id = { 0, 0 } };
 
-    if (job->call->numbers[0] != KV_INFO_STREAM) {
+    if (job->op->numbers[0] != KV_INFO_STREAM) {
         job_tell_error(job, KV_IS_CHANGES);
         return;
     }

@@ -342,13 +342,13 @@ static void set_read(const struct job *job, const struct stream *stream,
                      const struct kv_argument *id, struct group *group)
 {
     group->last = id->size > 0 ? stream_read_id(id) : stream_last(stream);
-    group->read_1 = (uint64_t)job->call->numbers[1];
+    group->read_1 = (uint64_t)job->op->numbers[1];
 }
 
 /* Whether there is what the action needs. If not, answers with an error. */
 static bool is_possible(const struct job *job, const struct stream *stream, bool has_group)
 {
-    const int64_t action = job->call->numbers[0];
+    const int64_t action = job->op->numbers[0];
 
     if (!stream_exists(stream) && !job_has(job, KV_MAKE_STREAM))
         job_tell_error(job, KV_NO_STREAM);
@@ -373,7 +373,7 @@ void job_change_group(struct kv *kv, const struct job *job)
     const bool has_group = group_find(&stream, &arguments[1], &group);
     if (!is_possible(job, &stream, has_group))
         return;
-    switch ((enum kv_group_action)job->call->numbers[0]) {
+    switch ((enum kv_group_action)job->op->numbers[0]) {
     case KV_GROUP_CREATE:
         group.number = next_number(kv, &stream);
         set_read(job, &stream, &arguments[2], &group);

@@ -57,7 +57,7 @@ struct wanted {
 static uint32_t visit(const struct job *job, const struct stream *stream, const struct group *group,
                       const struct wanted *wanted, bool is_told)
 {
-    const int64_t most = job->call->numbers[0], idle_min = job->call->numbers[1];
+    const int64_t most = job->op->numbers[0], idle_min = job->op->numbers[1];
     const uint32_t from = pending_before(stream, wanted->part, wanted->owner, &wanted->from);
     struct element element;
     struct walk walk;
@@ -96,8 +96,8 @@ static void tell_pending(const struct kv *kv, const struct job *job, const struc
     struct wanted wanted = { STREAM_PENDING, group->number, stream_now(kv, job), .end = 0 };
     struct consumer consumer;
 
-    job_arguments(job, arguments, job->call->count);
-    if (job->call->count == 5) {
+    job_arguments(job, arguments, job->op->count);
+    if (job->op->count == 5) {
         if (!consumer_find(stream, group, &arguments[4], &consumer)) {
             job_tell_array(job, 0);
             return;
@@ -123,7 +123,7 @@ void job_get_pending(const struct kv *kv, const struct job *job)
     stream_open(kv, job, &arguments[0], &stream);
     if (!group_find(&stream, &arguments[1], &group))
         job_tell_error(job, KV_NO_GROUP);
-    else if (job->call->count == 2)
+    else if (job->op->count == 2)
         tell_summary(job, &stream, &group);
     else
         tell_pending(kv, job, &stream, &group);
@@ -316,7 +316,7 @@ static void tell_all_pending(const struct job *job, const struct stream *stream,
 {
     const struct range all = of == NULL ? part_of(stream, STREAM_PENDING, group->number)
                                         : part_of(stream, STREAM_OWNED, of->number);
-    const uint64_t most = (uint64_t)job->call->numbers[1];
+    const uint64_t most = (uint64_t)job->op->numbers[1];
     const uint64_t count = most > 0 && most < all.size ? most : all.size;
 
     tell_count(job, "pel-count", all.size);
@@ -361,7 +361,7 @@ static void tell_full_group(const struct job *job, const struct stream *stream,
 
 static void tell_full(const struct job *job, const struct stream *stream)
 {
-    const uint64_t most = (uint64_t)job->call->numbers[1];
+    const uint64_t most = (uint64_t)job->op->numbers[1];
     const uint32_t count = stream_entries(stream);
     struct groups groups = groups_of(stream);
 
@@ -383,7 +383,7 @@ void job_stream_info(const struct kv *kv, const struct job *job)
     struct stream stream;
     struct group group;
 
-    job_arguments(job, arguments, job->call->count);
+    job_arguments(job, arguments, job->op->count);
     if (kv_is_changes(&arguments[0])) {
         changes_tell_info(kv, job);
         return;
@@ -393,7 +393,7 @@ void job_stream_info(const struct kv *kv, const struct job *job)
         job_tell_error(job, KV_NO_KEY);
         return;
     }
-    switch ((enum kv_stream_info)job->call->numbers[0]) {
+    switch ((enum kv_stream_info)job->op->numbers[0]) {
     case KV_INFO_STREAM:
         tell_short(job, &stream);
         break;
@@ -427,8 +427,8 @@ void job_stream_info(const struct kv *kv, const struct job *job)
 
 void cost_get_pending(const struct estimate *estimate)
 {
-    const bool is_summary = estimate->call->count == 2;
-    const struct job job = { .call = estimate->call };
+    const bool is_summary = estimate->op->count == 2;
+    const struct job job = { .op = estimate->op };
     struct stream stream;
     struct group group;
     uint64_t count = 0;
@@ -436,12 +436,12 @@ void cost_get_pending(const struct estimate *estimate)
     stream_open(estimate->kv, &job, &estimate->key, &stream);
     if (group_find(&stream, &estimate->second, &group))
         count = part_of(&stream, is_summary ? STREAM_CONSUMER : STREAM_PENDING, group.number).size;
-    if (estimate->call->numbers[1] > 0) /* it looks at all to find such as are idle */
+    if (estimate->op->numbers[1] > 0) /* it looks at all to find such as are idle */
         estimate->cost->work = count * WORK_LOOK;
     if (estimate->in_flight.longest > 0) /* writes under way may make entries pending */
         count += is_summary ? CONSUMERS_SOON : stream_entries(&stream);
-    if (!is_summary && count > (uint64_t)estimate->call->numbers[0])
-        count = (uint64_t)estimate->call->numbers[0];
+    if (!is_summary && count > (uint64_t)estimate->op->numbers[0])
+        count = (uint64_t)estimate->op->numbers[0];
     stream_tells(estimate, count * PENDING_TOLD);
 }
 
@@ -450,7 +450,7 @@ static struct range told_besides(const struct estimate *estimate, const struct s
 {
     struct group group;
 
-    switch ((enum kv_stream_info)estimate->call->numbers[0]) {
+    switch ((enum kv_stream_info)estimate->op->numbers[0]) {
     case KV_INFO_STREAM:
     case KV_INFO_UNREAD:
         break;
@@ -485,9 +485,9 @@ static uint64_t told_by_all_pending(const struct stream *stream, uint64_t most)
 
 void cost_stream_info(const struct estimate *estimate)
 {
-    const bool is_full = estimate->call->numbers[0] == KV_INFO_FULL;
-    const struct job job = { .call = estimate->call };
-    const uint64_t most = (uint64_t)estimate->call->numbers[1];
+    const bool is_full = estimate->op->numbers[0] == KV_INFO_FULL;
+    const struct job job = { .op = estimate->op };
+    const uint64_t most = (uint64_t)estimate->op->numbers[1];
     struct stream stream;
 
     if (kv_is_changes(&estimate->key)) {

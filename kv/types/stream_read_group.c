@@ -18,11 +18,10 @@ struct reading {
 static bool next_reading(const struct kv *kv, const struct job *job, size_t *at,
                          struct reading *reading, bool *has_group)
 {
-    const struct kv_call *call = job->call;
+    const struct kv_op *op = job->op;
 
-    if (!kv_call_next(call, at, &reading->key) || !kv_call_next(call, at, &reading->after) ||
-        !kv_call_next(call, at, &reading->group_name) ||
-        !kv_call_next(call, at, &reading->consumer_name))
+    if (!kv_op_next(op, at, &reading->key) || !kv_op_next(op, at, &reading->after) ||
+        !kv_op_next(op, at, &reading->group_name) || !kv_op_next(op, at, &reading->consumer_name))
         return false;
     stream_open(kv, job, &reading->key, &reading->stream);
     *has_group = group_find(&reading->stream, &reading->group_name, &reading->group);
@@ -33,7 +32,7 @@ static bool next_reading(const struct kv *kv, const struct job *job, size_t *at,
 
 static uint32_t at_most(const struct job *job, uint64_t count)
 {
-    const int64_t most = job->call->numbers[0];
+    const int64_t most = job->op->numbers[0];
 
     return most > 0 && (uint64_t)most < count ? (uint32_t)most : (uint32_t)count;
 }
@@ -50,7 +49,7 @@ static uint32_t given(const struct job *job, const struct stream *stream, uint32
     uint32_t least = count > 0;
     uint32_t most = count < NEWS_MAX ? count : NEWS_MAX;
 
-    if (job->call->numbers[0] > 0)
+    if (job->op->numbers[0] > 0)
         return at_most(job, count);
     while (least < most) {
         const uint32_t middle = most - (most - least) / 2;
@@ -141,15 +140,15 @@ static uint64_t count_given(const struct job *job, const struct reading *reading
 {
     if (reading->after.size > 0)
         return at_most(job, part_of(&reading->stream, STREAM_PENDING, reading->group.number).size);
-    return job->call->numbers[0] == 0 && reading->news > NEWS_MAX ? NEWS_MAX
-                                                                  : at_most(job, reading->news);
+    return job->op->numbers[0] == 0 && reading->news > NEWS_MAX ? NEWS_MAX
+                                                                : at_most(job, reading->news);
 }
 
 /* A stream without news is not told. If one is there twice, the second time tells what the first has
  * left. */
 void job_read_group(struct kv *kv, const struct job *job)
 {
-    const uint32_t count = job->call->count / 4;
+    const uint32_t count = job->op->count / 4;
     uint8_t *are_told = job_scratch(kv, count);
     bool has_group = true, has_all = true;
     struct reading reading;
@@ -191,11 +190,10 @@ void job_acknowledge(struct kv *kv, const struct job *job)
     int64_t removed = 0;
     size_t at = 0;
 
-    (void)(kv_call_next(job->call, &at, &arguments[0]) &&
-           kv_call_next(job->call, &at, &arguments[1]));
+    (void)(kv_op_next(job->op, &at, &arguments[0]) && kv_op_next(job->op, &at, &arguments[1]));
     stream_open(kv, job, &arguments[0], &stream);
     const bool has_group = group_find(&stream, &arguments[1], &group);
-    while (has_group && kv_call_next(job->call, &at, &id)) {
+    while (has_group && kv_op_next(job->op, &at, &id)) {
         const struct stream_id done = stream_read_id(&id);
         removed += pending_remove(kv, &stream, &group, &done);
     }
@@ -220,13 +218,13 @@ struct claim {
 #define LOOKS 10
 
 /* XCLAIM names its entries, so its size bounds its work. */
-static uint64_t work_to_claim(const struct kv_call *call, const struct stream *stream,
+static uint64_t work_to_claim(const struct kv_op *op, const struct stream *stream,
                               const struct group *group)
 {
-    if (call->opcode != KV_CALL_XAUTOCLAIM)
+    if (op->opcode != KV_OP_XAUTOCLAIM)
         return 0;
     const uint64_t pending = part_of(stream, STREAM_PENDING, group->number).size;
-    const uint64_t most = (uint64_t)call->numbers[1];
+    const uint64_t most = (uint64_t)op->numbers[1];
     return (most < pending / LOOKS ? most * LOOKS : pending) * WORK_CHANGE;
 }
 
@@ -241,7 +239,7 @@ static bool begin_claim(struct kv *kv, const struct job *job, struct claim *clai
         job_tell_error(job, KV_NO_GROUP);
         return false;
     }
-    if (!work_take(kv, job, work_to_claim(job->call, &claim->stream, &claim->group)))
+    if (!work_take(kv, job, work_to_claim(job->op, &claim->stream, &claim->group)))
         return false;
     (void)consumer_take(kv, job, &claim->stream, &claim->group, &arguments[2], &claim->consumer);
     claim->now_ms = claim->since_ms = claim->consumer.seen_ms = stream_now(kv, job);
@@ -270,7 +268,7 @@ static void claim_entry(struct kv *kv, const struct job *job, struct claim *clai
         return;
     }
     const int64_t idle_ms = (int64_t)(claim->now_ms - pending.since_ms);
-    if (is_pending ? idle_ms < job->call->numbers[0] : !job_has(job, KV_FORCE))
+    if (is_pending ? idle_ms < job->op->numbers[0] : !job_has(job, KV_FORCE))
         return;
     pending.consumer = claim->consumer.number;
     pending.since_ms = claim->since_ms;
@@ -314,7 +312,7 @@ void job_claim(struct kv *kv, const struct job *job)
     job_arguments(job, arguments, 4);
     if (!begin_claim(kv, job, &claim))
         return;
-    reserve_ids(kv, &claim, job->call->count - 4);
+    reserve_ids(kv, &claim, job->op->count - 4);
     const uint64_t time = bytes_load(arguments[3].bytes, 8);
     const uint64_t since_ms = job_has(job, KV_AT_FROM_NOW) ? claim.now_ms - time : time;
     if (job_has(job, KV_AT_FROM_NOW | KV_AT_UNIX) && since_ms <= claim.now_ms)
@@ -325,8 +323,8 @@ void job_claim(struct kv *kv, const struct job *job)
         claim.group.last = read;
         group_set(kv, &claim.stream, &arguments[1], &claim.group);
     }
-    claim.times_1 = (uint64_t)job->call->numbers[1];
-    for (uint32_t i = 0; kv_call_next(job->call, &at, &argument); i++) {
+    claim.times_1 = (uint64_t)job->op->numbers[1];
+    for (uint32_t i = 0; kv_op_next(job->op, &at, &argument); i++) {
         if (i < 4)
             continue;
         const struct stream_id id = stream_read_id(&argument);
@@ -338,7 +336,7 @@ void job_claim(struct kv *kv, const struct job *job)
 
 void job_claim_idle(struct kv *kv, const struct job *job)
 {
-    const uint64_t most = (uint64_t)job->call->numbers[1];
+    const uint64_t most = (uint64_t)job->op->numbers[1];
     struct kv_argument arguments[4]; /* key, group, consumer, the id to begin with */
     struct stream_id next = { 0, 0 };
     struct claim claim;
@@ -433,7 +431,7 @@ static void cost_news(const struct estimate *estimate, const struct job *job,
     const uint32_t end = collection_count(&stream->opened.elements);
     const uint32_t from = has_group ? end - reading->news : stream_first(stream);
     const bool may_read = has_group || estimate->in_flight.longest > 0;
-    const uint64_t most = job->call->numbers[0] > 0 ? (uint64_t)job->call->numbers[0] : NEWS_MAX;
+    const uint64_t most = job->op->numbers[0] > 0 ? (uint64_t)job->op->numbers[0] : NEWS_MAX;
     uint64_t count = may_read ? given(job, stream, from, end - from) : 0;
 
     stream_tells_entries(estimate, stream, (struct range){ from, count });
@@ -477,7 +475,7 @@ static void cost_again(const struct estimate *estimate, const struct job *job,
 
 void cost_read_group(const struct estimate *estimate)
 {
-    const struct job job = { .call = estimate->call };
+    const struct job job = { .op = estimate->op };
     struct reading reading;
     bool has_group;
     size_t at = 0;
@@ -500,7 +498,7 @@ static void cost_claim_idle(const struct estimate *estimate, const struct stream
                             const struct kv_argument *arguments)
 {
     const struct stream_id first = stream_read_id(&arguments[3]);
-    const uint64_t most = (uint64_t)estimate->call->numbers[1];
+    const uint64_t most = (uint64_t)estimate->op->numbers[1];
     uint64_t claimed = 0;
     struct group group;
 
@@ -517,7 +515,7 @@ static void cost_claim_idle(const struct estimate *estimate, const struct stream
         const uint64_t count = most < left / LOOKS ? most * LOOKS : left;
         const uint64_t told = told_by_pending(stream, from, count, most);
         estimate->cost->told += told;
-        estimate->cost->work = work_to_claim(estimate->call, stream, &group);
+        estimate->cost->work = work_to_claim(estimate->op, stream, &group);
         if (claimed < count)
             claimed = most < count ? most : count;
     }
@@ -526,8 +524,8 @@ static void cost_claim_idle(const struct estimate *estimate, const struct stream
 
 void cost_claim(const struct estimate *estimate)
 {
-    const bool looks = estimate->call->opcode == KV_CALL_XAUTOCLAIM;
-    const struct job job = { .call = estimate->call };
+    const bool looks = estimate->op->opcode == KV_OP_XAUTOCLAIM;
+    const struct job job = { .op = estimate->op };
     struct kv_argument arguments[4], argument;
     struct element entry;
     struct stream stream;
@@ -538,10 +536,10 @@ void cost_claim(const struct estimate *estimate)
     stream_open(estimate->kv, &job, &arguments[0], &stream);
     adds_consumer(estimate, &stream, &arguments[1], &arguments[2]);
     if (!looks && job_has(&job, KV_FORCE))
-        adds_pending(estimate, estimate->call->count - 4);
+        adds_pending(estimate, estimate->op->count - 4);
     if (looks)
         cost_claim_idle(estimate, &stream, arguments);
-    for (uint32_t i = 0; !looks && kv_call_next(estimate->call, &at, &argument); i++) {
+    for (uint32_t i = 0; !looks && kv_op_next(estimate->op, &at, &argument); i++) {
         if (i < 4)
             continue;
         const struct stream_id id = stream_read_id(&argument);
@@ -549,5 +547,5 @@ void cost_claim(const struct estimate *estimate)
             told += stream_told(&stream, &(struct stream_names){ 0 }, &entry);
         gives(estimate, 1);
     }
-    stream_tells(estimate, told + estimate->call->arguments_size);
+    stream_tells(estimate, told + estimate->op->arguments_size);
 }

@@ -51,7 +51,7 @@ void job_set_version(struct kv *kv, const struct job *job)
     if (job_is_too_long(job, arguments[1].size) || !job_expires_later(kv, job, &expires_ms))
         return;
     uint64_t version = job_find_first(kv, job, &old) ? old.item.version : 0;
-    if (version != (uint64_t)job->call->numbers[1]) {
+    if (version != (uint64_t)job->op->numbers[1]) {
         const struct kv_answer answer = {
             .type = KV_ANSWER_ERROR,
             .error = KV_OTHER_VERSION,
@@ -67,25 +67,25 @@ void job_set_version(struct kv *kv, const struct job *job)
 }
 
 /* Whether the key of any pair exists. */
-static bool any_exists(const struct kv *kv, const struct kv_call *call)
+static bool any_exists(const struct kv *kv, const struct kv_op *op)
 {
     struct kv_argument key, value;
     struct found found;
     struct keys keys = { 0 };
 
-    while (job_next_key(kv, call, 2, &keys, &key) && kv_call_next(call, &keys.offset, &value))
+    while (job_next_key(kv, op, 2, &keys, &key) && kv_op_next(op, &keys.offset, &value))
         if (job_find(kv, &key, &found))
             return true;
     return false;
 }
 
-static uint32_t longest_value(const struct kv_call *call)
+static uint32_t longest_value(const struct kv_op *op)
 {
     struct kv_argument key, value;
     size_t offset = 0;
     uint32_t longest = 0;
 
-    while (kv_call_next(call, &offset, &key) && kv_call_next(call, &offset, &value))
+    while (kv_op_next(op, &offset, &key) && kv_op_next(op, &offset, &value))
         longest = value.size > longest ? value.size : longest;
     return longest;
 }
@@ -95,14 +95,13 @@ void job_set_many(struct kv *kv, const struct job *job)
     struct kv_argument key, value;
     struct keys keys = { 0 };
 
-    if (job_is_too_long(job, longest_value(job->call)))
+    if (job_is_too_long(job, longest_value(job->op)))
         return;
-    if (job_has(job, KV_IF_ABSENT) && any_exists(kv, job->call)) {
+    if (job_has(job, KV_IF_ABSENT) && any_exists(kv, job->op)) {
         job_tell_number(job, 0);
         return;
     }
-    while (job_next_key(kv, job->call, 2, &keys, &key) &&
-           kv_call_next(job->call, &keys.offset, &value)) {
+    while (job_next_key(kv, job->op, 2, &keys, &key) && kv_op_next(job->op, &keys.offset, &value)) {
         kv_step(kv, key.size);
         struct place place = kv_find_place(kv, key.bytes, key.size);
         write_argument(kv, &place, &value, 0);
@@ -120,7 +119,7 @@ void job_delete(struct kv *kv, const struct job *job)
     struct keys keys = { 0 };
     int64_t deleted = 0;
 
-    while (job_next_key(kv, job->call, 1, &keys, &key)) {
+    while (job_next_key(kv, job->op, 1, &keys, &key)) {
         if (!(keys.count == 1 ? job_find_first(kv, job, &found) : job_find(kv, &key, &found)))
             continue;
         if (job_has(job, KV_WITH_OLD))
@@ -168,7 +167,7 @@ void job_set_range(struct kv *kv, const struct job *job)
     if (arguments[1].size == 0)
         job_tell_number(job, old.item.value_size);
     else
-        overwrite(kv, job, &old, (uint64_t)job->call->numbers[0], &arguments[1]);
+        overwrite(kv, job, &old, (uint64_t)job->op->numbers[0], &arguments[1]);
 }
 
 /* -- Reading ----------------------------------------------------------------------------------- */
@@ -196,8 +195,8 @@ void job_get_many(const struct kv *kv, const struct job *job)
     struct found found;
     struct keys keys = { 0 };
 
-    job_tell_array(job, job->call->count);
-    while (job_next_key(kv, job->call, 1, &keys, &key)) {
+    job_tell_array(job, job->op->count);
+    while (job_next_key(kv, job->op, 1, &keys, &key)) {
         bool is_there = job_find(kv, &key, &found);
         tell_value(job, is_there, &found);
     }
@@ -248,7 +247,7 @@ void job_get_range(const struct kv *kv, const struct job *job)
     struct found found;
 
     (void)job_find_first(kv, job, &found);
-    struct range range = job_range(job->call, found.item.value_size, true);
+    struct range range = job_range(job->op, found.item.value_size, true);
     job_tell_bytes(job, found.item.value + range.from, (uint32_t)range.size);
 }
 
@@ -259,7 +258,7 @@ void job_exists(const struct kv *kv, const struct job *job)
     struct keys keys = { 0 };
     int64_t there = 0;
 
-    while (job_next_key(kv, job->call, 1, &keys, &key))
+    while (job_next_key(kv, job->op, 1, &keys, &key))
         there += job_find(kv, &key, &found);
     job_tell_number(job, there);
 }
@@ -281,8 +280,8 @@ void job_version(const struct kv *kv, const struct job *job)
     struct found found;
     struct keys keys = { 0 };
 
-    job_tell_array(job, job->call->count);
-    while (job_next_key(kv, job->call, 1, &keys, &key)) {
+    job_tell_array(job, job->op->count);
+    while (job_next_key(kv, job->op, 1, &keys, &key)) {
         (void)job_find(kv, &key, &found);
         job_tell_number(job, (int64_t)found.item.version);
     }

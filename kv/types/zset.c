@@ -67,8 +67,8 @@ void job_put_members(struct kv *kv, const struct job *job)
     job_open(kv, job, &set);
     if (!job_expires_new(kv, job, &set))
         return;
-    (void)kv_call_next(job->call, &at, &score); /* the key */
-    while (kv_call_next(job->call, &at, &score) && kv_call_next(job->call, &at, &member.name)) {
+    (void)kv_op_next(job->op, &at, &score); /* the key */
+    while (kv_op_next(job->op, &at, &score) && kv_op_next(job->op, &at, &member.name)) {
         const bool exists = collection_look_up(&set.elements, &member.name, &lookup);
         member.score = job_read_score(&score) + (adds && exists ? old->score : 0);
         if (member.score != member.score && !job_has(job, KV_IF_ABSENT)) {
@@ -146,21 +146,21 @@ struct range job_members(const struct job *job, const struct collection *set)
     size_t at = 0;
 
     if (!job_has(job, KV_BY_SCORE | KV_BY_NAME)) {
-        struct range range = job_places(job->call, count);
+        struct range range = job_places(job->op, count);
         if (is_down)
             range.from = count - range.from - range.size;
         return range;
     }
-    while (kv_call_next(job->call, &at, &next)) {
+    while (kv_op_next(job->op, &at, &next)) {
         bounds[0] = bounds[1];
         bounds[1] = next;
     }
     const uint32_t from = before(job, set, &bounds[is_down], false);
     const uint32_t to = before(job, set, &bounds[!is_down], true);
     const uint64_t all = to > from ? to - from : 0;
-    const uint64_t skipped = (uint64_t)job->call->numbers[0];
+    const uint64_t skipped = (uint64_t)job->op->numbers[0];
     const uint64_t left = skipped < all ? all - skipped : 0;
-    const int64_t wanted = job->call->numbers[1];
+    const int64_t wanted = job->op->numbers[1];
     const uint64_t size = wanted >= 0 && (uint64_t)wanted < left ? (uint64_t)wanted : left;
     return (struct range){ is_down ? from + left - size : from + all - left, size };
 }
@@ -278,7 +278,7 @@ void job_rank(const struct kv *kv, const struct job *job)
 static struct range ends(const struct job *job, const struct collection *set)
 {
     const uint32_t count = collection_count(set);
-    const int64_t wanted = job_wanted(job->call);
+    const int64_t wanted = job_wanted(job->op);
     const uint32_t size = wanted < count ? (uint32_t)wanted : count;
 
     return (struct range){ job_has(job, KV_AT_RIGHT) ? count - size : 0, size };
@@ -320,7 +320,7 @@ void job_pop_scored_any(struct kv *kv, const struct job *job)
     struct opened set;
     size_t at = 0;
 
-    while (kv_call_next(job->call, &at, &key)) {
+    while (kv_op_next(job->op, &at, &key)) {
         job_open_key(kv, job, &key, &set);
         if (collection_count(&set.elements) == 0)
             continue;

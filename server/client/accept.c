@@ -31,7 +31,7 @@ void client_leave_operators(struct client *client)
 
 bool client_may_ask(struct client *client, const struct request *request)
 {
-    bool needs_place = request->type == REQUEST_CALL || request->type == REQUEST_SCRIPT;
+    bool needs_place = request->type == REQUEST_OP || request->type == REQUEST_SCRIPT;
     if (!is_linked(&client->in_operators))
         return true;
     if (needs_place && has_place(client->clients))

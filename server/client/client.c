@@ -462,12 +462,12 @@ static void set_limits(struct clients *clients, const struct clients_limits *lim
     clients->output_soft = clients->output_max / 4;
     clients->memory_max = limits->memory_bytes > least ? limits->memory_bytes : least;
     clients->request_max =
-        clients->memory_max < KV_CALL_SIZE_MAX ? clients->memory_max : KV_CALL_SIZE_MAX;
+        clients->memory_max < KV_OP_SIZE_MAX ? clients->memory_max : KV_OP_SIZE_MAX;
 }
 
 void clients_set_level(struct clients *clients, uint32_t level, uint32_t level_soon)
 {
-    clients->level = level > ENTRY_LEVEL_CALLS ? level : ENTRY_LEVEL_CALLS;
+    clients->level = level > ENTRY_LEVEL_OPS ? level : ENTRY_LEVEL_OPS;
     clients->level_soon = level_soon;
 }
 
@@ -493,7 +493,7 @@ struct clients *clients_new(struct os *os, struct reactor *reactor, struct liste
     clients->os = os;
     clients->reactor = reactor;
     clients->owner = *owner;
-    clients->level = ENTRY_LEVEL_CALLS;
+    clients->level = ENTRY_LEVEL_OPS;
     clients->shared = shared;
     clients->listener = listener;
     clients->spare_fd = -1;

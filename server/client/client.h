@@ -111,7 +111,7 @@ void clients_change_limits(struct clients *clients, const struct clients_limits 
 
 /* Sets the cluster's feature level (server/entry.h), and the one that it is likely to have soon. A
  * command of a higher level waits if that level comes soon, and is refused otherwise. Commands of
- * ENTRY_LEVEL_CALLS always pass: the leader holds them until it has raised the level. */
+ * ENTRY_LEVEL_OPS always pass: the leader holds them until it has raised the level. */
 void clients_set_level(struct clients *clients, uint32_t level, uint32_t level_soon);
 
 /* Whether the request needs ENTRY_LEVEL_0_3 for its size. The owner gets none below that level. */
@@ -234,7 +234,7 @@ struct kv_listener client_listener(struct client *client);
 void client_note_refused(const struct client *client, const struct kv_argument *arguments,
                          uint32_t count, const char *error);
 /* The same for a call or a script that has reached a limit of the node. */
-void client_note_limit(const struct client *client, const struct kv_call *call, const char *error);
+void client_note_limit(const struct client *client, const struct kv_op *op, const char *error);
 
 /* The mark of the rights of its user. */
 uint64_t client_rights_mark(const struct client *client);

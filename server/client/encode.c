@@ -9,16 +9,16 @@ size_t encode_argument(const struct kv_argument *argument, uint8_t *bytes, struc
     return kv_argument_size(argument->size);
 }
 
-void encode_long_call(const struct kv_call *call, uint8_t *bytes, struct steps *steps)
+void encode_long_op(const struct kv_op *op, uint8_t *bytes, struct steps *steps)
 {
-    uint8_t *arguments = bytes + KV_CALL_HEADER_SIZE;
-    struct kv_call placed = *call;
+    uint8_t *arguments = bytes + KV_OP_HEADER_SIZE;
+    struct kv_op placed = *op;
 
-    if (call->arguments != NULL)
-        steps_copy(steps, arguments, call->arguments, call->arguments_size);
+    if (op->arguments != NULL)
+        steps_copy(steps, arguments, op->arguments, op->arguments_size);
     else
-        for (size_t i = 0, at = 0; at < call->arguments_size; i++)
-            at += encode_argument(&call->pair[i], arguments + at, steps);
+        for (size_t i = 0, at = 0; at < op->arguments_size; i++)
+            at += encode_argument(&op->pair[i], arguments + at, steps);
     placed.arguments = arguments; /* so only the header is left to write */
-    kv_call_encode(&placed, bytes);
+    kv_op_encode(&placed, bytes);
 }

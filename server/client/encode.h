@@ -18,37 +18,35 @@ static inline struct kv_breath breath_of(const struct steps *steps)
                          : (struct kv_breath){ steps->breathe, steps->context };
 }
 
-void encode_long_call(const struct kv_call *call, uint8_t *bytes, struct steps *steps);
+void encode_long_op(const struct kv_op *op, uint8_t *bytes, struct steps *steps);
 
-static inline void encode_call(const struct kv_call *call, uint8_t *bytes, struct steps *steps)
+static inline void encode_op(const struct kv_op *op, uint8_t *bytes, struct steps *steps)
 {
-    if (call->arguments_size <= ENCODE_SHORT_BYTES)
-        kv_call_encode(call, bytes);
+    if (op->arguments_size <= ENCODE_SHORT_BYTES)
+        kv_op_encode(op, bytes);
     else
-        encode_long_call(call, bytes, steps);
+        encode_long_op(op, bytes, steps);
 }
 
 /* The call as an argument of another one. */
-static inline void encode_inner_call(const struct kv_call *call, uint8_t *bytes,
-                                     struct steps *steps)
+static inline void encode_inner_op(const struct kv_op *op, uint8_t *bytes, struct steps *steps)
 {
-    bytes_store(bytes, 4, kv_call_size(call));
-    encode_call(call, bytes + 4, steps);
+    bytes_store(bytes, 4, kv_op_size(op));
+    encode_op(op, bytes + 4, steps);
 }
 
 /* These return the size. */
 size_t encode_argument(const struct kv_argument *argument, uint8_t *bytes, struct steps *steps);
 
-static inline size_t encode_command(const struct kv_command *command, uint8_t *bytes,
-                                    struct steps *steps)
+static inline size_t encode_record(const struct kv_record *record, uint8_t *bytes,
+                                   struct steps *steps)
 {
-    if (command->call == NULL || command->value_size <= ENCODE_SHORT_BYTES)
-        return kv_command_encode(command, bytes);
+    if (record->op == NULL || record->value_size <= ENCODE_SHORT_BYTES)
+        return kv_record_encode(record, bytes);
     const struct kv_breath breath = breath_of(steps);
-    const bool is_proper = kv_call_check(command->call, &breath);
-    assert(is_proper &&
-           command->call->opcode < KV_CALL_GET); /* otherwise no node could decode it */
-    const size_t front = kv_command_encode_front(command, bytes);
-    encode_long_call(command->call, bytes + front, steps);
-    return front + command->value_size;
+    const bool is_proper = kv_op_check(record->op, &breath);
+    assert(is_proper && record->op->opcode < KV_OP_GET); /* otherwise no node could decode it */
+    const size_t front = kv_record_encode_front(record, bytes);
+    encode_long_op(record->op, bytes + front, steps);
+    return front + record->value_size;
 }

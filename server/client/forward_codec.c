@@ -26,8 +26,8 @@ struct relay_request relay_make_request(const struct request *request)
     } else {
         made.type = request->type == REQUEST_SCRIPT ? WIRE_SCRIPT : WIRE_CALL;
         made.rights = request->rights;
-        made.call = &request->call;
-        made.size += kv_call_size(&request->call);
+        made.op = &request->op;
+        made.size += kv_op_size(&request->op);
     }
     return made;
 }
@@ -43,15 +43,15 @@ void relay_encode_request(const struct relay_request *request, uint8_t *bytes, s
     store_u64(bytes + 16, request->term);
     store_u32(bytes + 24, 0);
     store_u32(bytes + 28, (uint32_t)(request->rights >> 32));
-    if (request->call != NULL)
-        encode_call(request->call, bytes + RELAY_REQUEST_SIZE, steps);
+    if (request->op != NULL)
+        encode_op(request->op, bytes + RELAY_REQUEST_SIZE, steps);
 }
 
 static bool is_request_header(const uint8_t *bytes)
 {
     const uint32_t call_size = load_u32(bytes + 8);
 
-    if (call_size > KV_CALL_SIZE_MAX || load_u32(bytes) != RELAY_REQUEST_SIZE + call_size ||
+    if (call_size > KV_OP_SIZE_MAX || load_u32(bytes) != RELAY_REQUEST_SIZE + call_size ||
         (bytes[5] != 0 && bytes[5] != 2) || load_u16(bytes + 6) != 0 || load_u32(bytes + 24) != 0)
         return false;
     if (bytes[4] == WIRE_INDEX)
@@ -64,13 +64,13 @@ void relay_read_request(const uint8_t *bytes, struct request *request)
     *request = (struct request){
         .type = bytes[4] == WIRE_INDEX    ? REQUEST_INDEX
                 : bytes[4] == WIRE_SCRIPT ? REQUEST_SCRIPT
-                                          : REQUEST_CALL,
+                                          : REQUEST_OP,
         .may_be_held = bytes[5] == 2,
         .rights = load_u32(bytes + 12) | (uint64_t)load_u32(bytes + 28) << 32,
         .term = load_u64(bytes + 16),
     };
     if (request->type != REQUEST_INDEX)
-        kv_call_read(bytes + RELAY_REQUEST_SIZE, load_u32(bytes + 8), &request->call);
+        kv_op_read(bytes + RELAY_REQUEST_SIZE, load_u32(bytes + 8), &request->op);
 }
 
 enum relay_status relay_decode_request(const uint8_t *bytes, size_t size, struct request *request,
@@ -87,18 +87,18 @@ enum relay_status relay_decode_request(const uint8_t *bytes, size_t size, struct
     if (size < *size_needed)
         return RELAY_NEED_MORE;
     const size_t call_size = *size_needed - RELAY_REQUEST_SIZE;
-    if (bytes[4] != WIRE_INDEX && call_size < KV_CALL_HEADER_SIZE)
+    if (bytes[4] != WIRE_INDEX && call_size < KV_OP_HEADER_SIZE)
         return RELAY_BROKEN;
     relay_read_request(bytes, request);
     if (request->type == REQUEST_INDEX)
         return RELAY_WHOLE;
     if (request->type == REQUEST_SCRIPT
-            ? !kv_call_parse(bytes + RELAY_REQUEST_SIZE, call_size, &request->call)
-            : !kv_call_check(&request->call, &breath))
+            ? !kv_op_parse(bytes + RELAY_REQUEST_SIZE, call_size, &request->op)
+            : !kv_op_check(&request->op, &breath))
         return RELAY_BROKEN;
-    const struct kv_command command = kv_command_of(&request->call);
-    return command.type == KV_CALL || command.value_size <= KV_VALUE_SIZE_MAX ? RELAY_WHOLE
-                                                                              : RELAY_BROKEN;
+    const struct kv_record command = kv_record_of(&request->op);
+    return command.type == KV_RECORD_OP || command.value_size <= KV_VALUE_SIZE_MAX ? RELAY_WHOLE
+                                                                                   : RELAY_BROKEN;
 }
 
 /* -- Answers ----------------------------------------------------------------------------------- */

@@ -31,8 +31,8 @@ struct relay_request {
     uint8_t type;
     bool may_be_held;
     uint64_t rights;
-    uint64_t term;              /* of a request for an index */
-    const struct kv_call *call; /* of any other; borrowed */
+    uint64_t term;          /* of a request for an index */
+    const struct kv_op *op; /* of any other; borrowed */
     size_t size;
 };
 struct relay_request relay_make_request(const struct request *request);

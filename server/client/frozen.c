@@ -7,12 +7,12 @@ const struct kv_frozen *client_frozen(const struct client *client)
     return client->frozen;
 }
 
-bool client_freeze(struct client *client, const struct kv *kv, const struct kv_call *call,
+bool client_freeze(struct client *client, const struct kv *kv, const struct kv_op *op,
                    uint64_t clock_ms)
 {
     if (client->clients->frozen_count == CLIENTS_FROZEN_MAX)
         return false;
-    client->frozen = kv_freeze(kv, call, clock_ms);
+    client->frozen = kv_freeze(kv, op, clock_ms);
     client->clients->frozen_count += client->frozen != NULL;
     return true;
 }

@@ -14,7 +14,7 @@ struct clients;
 
 const struct kv_frozen *client_frozen(const struct client *client); /* NULL: none */
 /* kv_freeze() for a client that has none. False: the node has too many. */
-bool client_freeze(struct client *client, const struct kv *kv, const struct kv_call *call,
+bool client_freeze(struct client *client, const struct kv *kv, const struct kv_op *op,
                    uint64_t clock_ms);
 void client_thaw(struct client *client); /* frees it, if there is one */
 /* Call it before the store is freed or replaced. Closes the connections that have one. */

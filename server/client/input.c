@@ -39,18 +39,18 @@ static uint64_t reply_cost(const struct client *client, struct request *request)
 {
     const struct clients *clients = client->clients;
 
-    bool is_call = request->type == REQUEST_CALL ||
-                   (request->type == REQUEST_WAIT && !kv_call_changes(&request->call));
+    bool is_call = request->type == REQUEST_OP ||
+                   (request->type == REQUEST_WAIT && !kv_op_is_write(&request->op));
     if ((!is_call && request->type != REQUEST_SCRIPT) ||
-        (is_call && kv_command_type_of(&request->call) != KV_CALL)) /* the answer is one line */
+        (is_call && kv_record_type_of(&request->op) != KV_RECORD_OP)) /* the answer is one line */
         return 0;
     if (clients->owner.value_size == NULL)
         return clients->limits.value_bytes + VALUE_REPLY_OVERHEAD;
     /* The owner keeps a copy of a read. */
-    const bool is_long_read = is_call && request->call.arguments_size > CLIENT_TURN_BYTES &&
-                              !kv_call_changes(&request->call);
+    const bool is_long_read =
+        is_call && request->op.arguments_size > CLIENT_TURN_BYTES && !kv_op_is_write(&request->op);
     return (uint64_t)clients->owner.value_size(clients->owner.context, client, request) +
-           VALUE_REPLY_OVERHEAD + (is_long_read ? request->call.arguments_size : 0);
+           VALUE_REPLY_OVERHEAD + (is_long_read ? request->op.arguments_size : 0);
 }
 
 /* Whether there is room for the reply to a read. The replies of pending reads must fit the limit of
@@ -160,9 +160,9 @@ static enum step hand_over(struct client *client, const struct request *request,
 /* Not the questions of SUBSCRIBE and WATCH, whose answers the client does not see. */
 static bool is_about_keys(const struct request *request)
 {
-    if (request->type != REQUEST_CALL)
+    if (request->type != REQUEST_OP)
         return request->type == REQUEST_SCRIPT || request->type == REQUEST_WAIT;
-    return request->call.opcode != KV_CALL_SAY && request->call.opcode != KV_CALL_VERSION;
+    return request->op.opcode != KV_OP_LITERAL && request->op.opcode != KV_OP_WATCH;
 }
 
 /* Requests that the node carries out by itself. Snapshots are what an operator saves of a cluster that
@@ -181,14 +181,14 @@ static enum users_need need_of(const struct client *client, const struct request
 
 bool client_is_too_large_for_older(const struct request *request)
 {
-    const struct kv_call *call = &request->call;
+    const struct kv_op *op = &request->op;
 
-    if (request->type != REQUEST_CALL && request->type != REQUEST_SCRIPT &&
+    if (request->type != REQUEST_OP && request->type != REQUEST_SCRIPT &&
         request->type != REQUEST_WAIT)
         return false;
-    return kv_command_of(call).value_size > KV_VALUE_SIZE_MAX ||
-           (request->type == REQUEST_SCRIPT ? call->count : kv_call_words(call)) >
-               KV_CALL_ARGUMENTS_MAX;
+    return kv_record_of(op).value_size > KV_VALUE_SIZE_MAX ||
+           (request->type == REQUEST_SCRIPT ? op->count : kv_op_argument_count(op)) >
+               KV_OP_ARGUMENTS_MAX;
 }
 
 static enum step offer(struct client *client, struct request *request)

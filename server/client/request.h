@@ -16,7 +16,7 @@
 #include "kv/op/op.h"
 
 enum request_type {
-    REQUEST_CALL, /* a call to the store: `call` */
+    REQUEST_OP, /* a call to the store: `call` */
     REQUEST_STATUS,
     REQUEST_VERSION,
     REQUEST_SNAPSHOT, /* saves this node's store to its disk */
@@ -49,7 +49,7 @@ struct request {
     bool is_for_this_node;
     bool freezes;        /* RAFTKV.FREEZE, whose call is a TYPE (frozen.h) */
     bool is_frozen;      /* it reads what the client has frozen */
-    struct kv_call call; /* its arguments are valid only during on_request() */
+    struct kv_op op;     /* its arguments are valid only during on_request() */
     struct kv_cost cost; /* of the call; `told` is 0 if it is not known (client.h, value_size) */
     /* The mark of the rights by which the client's node has allowed it (auth/acl.h). */
     uint64_t rights;

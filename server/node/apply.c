@@ -153,7 +153,7 @@ static size_t answer_batched_reads(struct node *node, struct pending_list *ops, 
 /* Decodes the next commands of an entry, at most KV_PREFETCH_MAX, and prefetches what the store
  * needs for them. Returns how many; `used`: their size in bytes. */
 static uint32_t next_commands(const struct node *node, const uint8_t *bytes, size_t size,
-                              struct kv_command *commands, size_t *used)
+                              struct kv_record *commands, size_t *used)
 {
     const struct kv_breath breath = breath_of(&node->steps);
     uint32_t count = 0;
@@ -161,18 +161,18 @@ static uint32_t next_commands(const struct node *node, const uint8_t *bytes, siz
     *used = 0;
     while (count < KV_PREFETCH_MAX && *used < size) {
         size_t command_size =
-            kv_command_check(bytes + *used, size - *used, &commands[count], &breath);
+            kv_record_check(bytes + *used, size - *used, &commands[count], &breath);
         if (command_size == 0)
             break;
         *used += command_size;
         count++;
     }
-    kv_prefetch_commands(node->kv, commands, count);
+    kv_prefetch_records(node->kv, commands, count);
     return count;
 }
 
 /* `op`: the operation in `ops` that waits for this command; NULL: none does. */
-static void apply_command(struct node *node, const struct kv_command *command,
+static void apply_command(struct node *node, const struct kv_record *record,
                           const struct pending_list *ops, const struct pending_request *pending)
 {
     struct kv_listener listener;
@@ -180,23 +180,23 @@ static void apply_command(struct node *node, const struct kv_command *command,
     bool has_client = pending != NULL && pending->client != NULL;
 
     if (!has_client || pending->type == REQUEST_SCRIPT) {
-        kv_apply(node->kv, command, NULL);
+        kv_apply(node->kv, record, NULL);
         if (has_client)
             node_answer_script(node, ops, pending);
         return;
     }
     listener = client_listener(pending->client);
-    kv_apply(node->kv, command, pending->noreply ? NULL : &listener);
+    kv_apply(node->kv, record, pending->noreply ? NULL : &listener);
     node_complete_streamed(node, pending);
 }
 
-static void note_long(struct node *node, const struct kv_command *command, uint64_t begun_ns)
+static void note_long(struct node *node, const struct kv_record *record, uint64_t begun_ns)
 {
-    struct kv_call call;
+    struct kv_op op;
 
-    if (command->type == KV_CALL)
-        call = kv_command_call(command);
-    node_note_long(node, command->type == KV_CALL ? &call : NULL, begun_ns);
+    if (record->type == KV_RECORD_OP)
+        op = kv_record_op(record);
+    node_note_long(node, record->type == KV_RECORD_OP ? &op : NULL, begun_ns);
 }
 
 /* `ops`: the operations that wait for these commands; empty on a node that did not propose them. */
@@ -211,7 +211,7 @@ static void apply_commands(struct node *node, const struct entry *entry, struct 
 
     begin_entry(node, entry);
     while (left > 0) {
-        struct kv_command commands[KV_PREFETCH_MAX];
+        struct kv_record commands[KV_PREFETCH_MAX];
         size_t used;
         uint32_t count = next_commands(node, bytes, left, commands, &used);
         if (count == 0) {

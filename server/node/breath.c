@@ -85,23 +85,23 @@ uint64_t node_late_ns(const struct node *node)
     return (node->raft.election_ms_min - node->raft.heartbeat_ms) * NODE_NS_PER_MS;
 }
 
-static const char *name_of(const struct kv_call *call)
+static const char *name_of(const struct kv_op *op)
 {
-    if (call == NULL)
+    if (op == NULL)
         return "set";
-    if (call->opcode == KV_CALL_TOGETHER)
+    if (op->opcode == KV_OP_MULTI)
         return "\"a transaction or script\"";
-    const char *name = kv_opcode_name(kv_opcode_place(call->opcode));
+    const char *name = kv_opcode_name(kv_opcode_place(op->opcode));
     return name != NULL ? name : "other";
 }
 
-void node_note_long(struct node *node, const struct kv_call *call, uint64_t begun_ns)
+void node_note_long(struct node *node, const struct kv_op *op, uint64_t begun_ns)
 {
     const uint64_t took_ns = node->breath.looked_ns - begun_ns;
 
     if (took_ns >= node_late_ns(node))
         logger_write(&node->logger, LOGGER_INFO, "long command", "command=%s took_ms=%" PRIu64,
-                     name_of(call), (uint64_t)(took_ns / NODE_NS_PER_MS));
+                     name_of(op), (uint64_t)(took_ns / NODE_NS_PER_MS));
 }
 
 uint64_t node_calm_since_ns(const struct node *node, uint64_t since_ns)

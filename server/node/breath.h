@@ -22,7 +22,7 @@
 #include <stdbool.h>
 #include <stdint.h>
 
-struct kv_call;
+struct kv_op;
 struct node;
 
 /* Steps between two looks at the clock. */
@@ -57,7 +57,7 @@ void node_breath_end(struct node *node, uint64_t now_ns);
 uint64_t node_late_ns(const struct node *node);
 /* Logs a command that has taken so long. Call it after one during which `breath.looked_ns` has moved
  * on from `begun_ns`. `call`: NULL for a write of the text protocol. */
-void node_note_long(struct node *node, const struct kv_call *call, uint64_t begun_ns);
+void node_note_long(struct node *node, const struct kv_op *op, uint64_t begun_ns);
 
 /* `since_ns`, or the last time at which a node was busy, if that is later. */
 uint64_t node_calm_since_ns(const struct node *node, uint64_t since_ns);

@@ -13,8 +13,8 @@
 #include "server/node/turn.h"
 #include "server/script/script.h"
 
-_Static_assert(ENTRY_HEADER_SIZE + KV_COMMAND_HEADER_SIZE + KV_COMMAND_IDENTITY_SIZE +
-                       KV_KEY_SIZE_MAX + KV_CALL_SIZE_MAX <=
+_Static_assert(ENTRY_HEADER_SIZE + KV_RECORD_HEADER_SIZE + KV_RECORD_IDENTITY_SIZE +
+                       KV_KEY_SIZE_MAX + KV_OP_SIZE_MAX <=
                    ENTRY_SIZE_MAX,
                "any command fits an entry");
 
@@ -25,7 +25,7 @@ size_t node_usual_entry(const struct config *config)
     const struct config_limits *limits = &config->limits;
     size_t value =
         limits->value_bytes < USUAL_VALUE_BYTES ? limits->value_bytes : USUAL_VALUE_BYTES;
-    size_t one_command = ENTRY_HEADER_SIZE + KV_COMMAND_HEADER_SIZE + KV_COMMAND_IDENTITY_SIZE +
+    size_t one_command = ENTRY_HEADER_SIZE + KV_RECORD_HEADER_SIZE + KV_RECORD_IDENTITY_SIZE +
                          KV_KEY_SIZE_MAX + value;
 
     return limits->batch_bytes > one_command ? limits->batch_bytes : one_command;

@@ -443,7 +443,7 @@ static bool take_arguments(lua_State *lua, struct scripts *scripts, uint32_t cou
 }
 
 /* Leaves the answer on the stack. */
-static void call(lua_State *lua)
+static void op(lua_State *lua)
 {
     struct scripts *scripts = script_of(lua);
     struct buffer *heard = &scripts->heard;
@@ -455,20 +455,20 @@ static void call(lua_State *lua)
     else if (!take_arguments(lua, scripts, count))
         answer_put_error(heard, "ERR Lua redis lib command arguments must be strings or integers");
     else
-        scripts->host.call(scripts->host.context, scripts->arguments, count, scripts->flags, heard);
+        scripts->host.op(scripts->host.context, scripts->arguments, count, scripts->flags, heard);
     script_count(lua, 10); /* in addition to what the host has counted */
     (void)push_answer(lua, buffer_front(heard), heard->size);
 }
 
 static int redis_pcall(lua_State *lua)
 {
-    call(lua);
+    op(lua);
     return 1;
 }
 
 static int redis_call(lua_State *lua)
 {
-    call(lua);
+    op(lua);
     if (lua_istable(lua, -1)) {
         lua_getfield(lua, -1, "err");
         if (!lua_isnil(lua, -1)) {

@@ -30,8 +30,8 @@ struct script_flags {
 struct script_host {
     void *context;
     /* Runs the command, and puts its answer into `answer`, which is empty. */
-    void (*call)(void *context, const struct kv_argument *arguments, uint32_t count,
-                 struct script_flags flags, struct buffer *answer);
+    void (*op)(void *context, const struct kv_argument *arguments, uint32_t count,
+               struct script_flags flags, struct buffer *answer);
     /* redis.log(): a text from the user. */
     void (*note)(void *context, const char *text, size_t size);
     /* May be NULL. Called now and then while much memory is freed. */

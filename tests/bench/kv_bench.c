@@ -85,17 +85,17 @@ static uint64_t any_key(struct run *run)
     return (run->random >> 20) % run->keys;
 }
 
-static void set(struct run *run, uint64_t i, enum kv_command_type type)
+static void set(struct run *run, uint64_t i, enum kv_record_type type)
 {
     static const uint8_t value[65536];
     char key[KEY_SIZE];
     make_key(key, i, run->tag);
-    struct kv_command command = {
+    struct kv_record command = {
         .type = type,
         .key = (const uint8_t *)key,
         .key_size = KEY_SIZE,
     };
-    if (type != KV_DELETE) {
+    if (type != KV_RECORD_DELETE) {
         command.value = value;
         command.value_size = run->value_size;
         command.ttl_ms = run->ttl_ms;
@@ -117,14 +117,14 @@ static void in_groups(struct run *run, bool writes)
         }
         kv_prefetch(run->kv, ahead, KV_PREFETCH_MAX);
         for (uint32_t i = 0; i < KV_PREFETCH_MAX; i++) {
-            struct kv_command command = { .type = KV_SET,
-                                          .key = ahead[i].bytes,
-                                          .key_size = KEY_SIZE,
-                                          .value = value,
-                                          .value_size = VALUE_SIZE,
-                                          .ttl_ms = run->ttl_ms,
-                                          .slot = ahead[i].slot,
-                                          .key_hash = ahead[i].hash };
+            struct kv_record command = { .type = KV_RECORD_SET,
+                                         .key = ahead[i].bytes,
+                                         .key_size = KEY_SIZE,
+                                         .value = value,
+                                         .value_size = VALUE_SIZE,
+                                         .ttl_ms = run->ttl_ms,
+                                         .slot = ahead[i].slot,
+                                         .key_hash = ahead[i].hash };
             struct kv_result result;
             struct kv_value found;
             if (writes)
@@ -250,7 +250,7 @@ static void measure(const char *name, struct run run)
     uint64_t worst = 0;
     for (uint64_t i = 0; i < run.keys; i++) {
         uint64_t before = now_ns();
-        set(&run, i, KV_SET);
+        set(&run, i, KV_RECORD_SET);
         uint64_t took = now_ns() - before;
         worst = took > worst ? took : worst;
     }
@@ -264,7 +264,7 @@ static void measure(const char *name, struct run run)
 
     start = now_ns();
     for (uint64_t i = 0; i < run.keys; i++)
-        set(&run, any_key(&run), KV_SET);
+        set(&run, any_key(&run), KV_RECORD_SET);
     report("set of a random key, same size", start, run.keys);
 
     start = now_ns();
@@ -296,12 +296,12 @@ static void measure(const char *name, struct run run)
     run.value_size = 128;
     start = now_ns();
     for (uint64_t i = 0; i < run.keys; i++)
-        set(&run, any_key(&run), KV_SET);
+        set(&run, any_key(&run), KV_RECORD_SET);
     report("set of a random key, to 128 bytes", start, run.keys);
 
     start = now_ns();
     for (uint64_t i = 0; i < run.keys; i++)
-        set(&run, any_key(&run), KV_SET);
+        set(&run, any_key(&run), KV_RECORD_SET);
     report("again, 128 bytes", start, run.keys);
 
     if (run.ttl_ms != 0) {
@@ -321,7 +321,7 @@ static void measure(const char *name, struct run run)
     } else {
         start = now_ns();
         for (uint64_t i = 0; i < run.keys; i++)
-            set(&run, i, KV_DELETE);
+            set(&run, i, KV_RECORD_DELETE);
         report("delete", start, run.keys);
     }
     kv_free(run.kv);

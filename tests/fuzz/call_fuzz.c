@@ -67,38 +67,38 @@ static void hear(void *context, const struct kv_answer *answer)
     tree->answers += tree->depth == 0;
 }
 
-static void carry_out(struct kv *kv, const struct kv_call *call)
+static void carry_out(struct kv *kv, const struct kv_op *op)
 {
     struct tree tree = { 0 };
     const struct kv_listener listener = { .tell = hear, .context = &tree };
     struct kv_cost cost;
 
-    kv_call_cost(kv, call, NULL, &cost);
-    if (kv_call_changes(call))
-        kv_call(kv, call, &listener);
+    kv_op_cost(kv, op, NULL, &cost);
+    if (kv_op_is_write(op))
+        kv_op_apply(kv, op, &listener);
     else
-        kv_ask(kv, call, 0, &listener);
+        kv_ask(kv, op, 0, &listener);
     assert(tree.answers == 1 && tree.depth == 0);
 }
 
 /* -- One input, in two ways --------------------------------------------------------------------- */
 
-static void check_encoding(const struct kv_command *command, const uint8_t *bytes, size_t taken)
+static void check_encoding(const struct kv_record *command, const uint8_t *bytes, size_t taken)
 {
     uint8_t *again = (uint8_t *)malloc(taken);
     assert(again != NULL);
-    assert(kv_command_size(command) == taken);
-    assert(kv_command_encode(command, again) == taken);
+    assert(kv_record_size(command) == taken);
+    assert(kv_record_encode(command, again) == taken);
     assert(memcmp(again, bytes, taken) == 0);
     free(again);
 }
 
 static void try_log(struct kv *kv, const uint8_t *bytes, size_t size)
 {
-    struct kv_command command;
+    struct kv_record command;
     size_t taken;
 
-    while ((taken = kv_command_decode(bytes, size, &command)) > 0) {
+    while ((taken = kv_record_decode(bytes, size, &command)) > 0) {
         assert(taken <= size);
         check_encoding(&command, bytes, taken);
         kv_apply(kv, &command, NULL);
@@ -162,20 +162,20 @@ static uint16_t next_options(struct recipe *recipe)
 static size_t add_call(struct recipe *recipe, uint8_t *bytes, int depth)
 {
     uint64_t opcode = next(recipe, 1);
-    struct kv_call call = {
-        .opcode = (enum kv_opcode)(opcode < 128 ? opcode % 20 : KV_CALL_GET + opcode % 21),
+    struct kv_op op = {
+        .opcode = (enum kv_opcode)(opcode < 128 ? opcode % 20 : KV_OP_GET + opcode % 21),
         .options = next_options(recipe),
         .value_max = VALUE_MAX,
     };
-    size_t size = KV_CALL_HEADER_SIZE;
+    size_t size = KV_OP_HEADER_SIZE;
     for (int i = 0; i < 2; i++)
-        call.numbers[i] = next(recipe, 1) % 2 == 0 ? 0 : next_number(recipe);
-    for (uint64_t count = next(recipe, 1) % 5; call.count < count; call.count++) {
+        op.numbers[i] = next(recipe, 1) % 2 == 0 ? 0 : next_number(recipe);
+    for (uint64_t count = next(recipe, 1) % 5; op.count < count; op.count++) {
         if (size > 1500)
             break;
         size += add_argument(recipe, bytes + size, depth);
     }
-    kv_call_encode(&call, bytes);
+    kv_op_encode(&op, bytes);
     return size;
 }
 
@@ -185,15 +185,15 @@ static void try_recipe(struct kv *kv, const uint8_t *bytes, size_t size)
 {
     struct recipe recipe = { bytes, size };
     uint8_t room[16384];
-    struct kv_call call;
+    struct kv_op op;
 
     while (recipe.size > 0) {
         size_t call_size = add_call(&recipe, room, 0);
         uint8_t *exact = (uint8_t *)malloc(call_size);
         assert(exact != NULL);
         memcpy(exact, room, call_size);
-        if (kv_call_decode(exact, call_size, &call)) {
-            carry_out(kv, &call);
+        if (kv_op_decode(exact, call_size, &op)) {
+            carry_out(kv, &op);
             carried_out++;
         }
         free(exact);

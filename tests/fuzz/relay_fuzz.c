@@ -29,8 +29,8 @@ static enum relay_status take_request(const uint8_t *bytes, size_t size, size_t 
 
     if (status != RELAY_WHOLE)
         return status;
-    assert(request.type != REQUEST_CALL || kv_call_is_proper(&request.call));
-    while (kv_call_next(&request.call, &offset, &argument))
+    assert(request.type != REQUEST_OP || kv_op_is_valid(&request.op));
+    while (kv_op_next(&request.op, &offset, &argument))
         touch(argument.bytes, argument.size);
     return status;
 }

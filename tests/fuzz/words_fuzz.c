@@ -82,7 +82,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
     made += error == NULL;
     assert(error == NULL ||
            (strncmp(error, "ERR ", 4) == 0 && strstr(error, "not offered") == NULL));
-    assert(error != NULL || request.type != REQUEST_CALL || kv_call_is_proper(&request.call));
+    assert(error != NULL || request.type != REQUEST_OP || kv_op_is_valid(&request.op));
     return 0;
 }
 

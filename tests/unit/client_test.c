@@ -84,11 +84,11 @@ static bool answer_call(struct world *world, struct client *client, const struct
     const struct kv_listener listener = client_listener(client);
     struct kv_answer answer = { .type = KV_ANSWER_OK };
 
-    if (asked->type != REQUEST_CALL)
+    if (asked->type != REQUEST_OP)
         return false;
-    if (asked->opcode == KV_CALL_DELETE) {
+    if (asked->opcode == KV_OP_DEL) {
         answer = (struct kv_answer){ .type = KV_ANSWER_NUMBER, .number = 1 };
-    } else if (asked->opcode < KV_CALL_GET) {
+    } else if (asked->opcode < KV_OP_GET) {
         answer.number = (int64_t)++world->version;
     } else {
         answer.type = KV_ANSWER_BYTES;
@@ -134,7 +134,7 @@ static struct reply reply_to(struct world *world, enum request_type type)
     case REQUEST_TRANSFER:
         reply.type = REPLY_DONE;
         break;
-    case REQUEST_CALL: /* answer_call() has told it */
+    case REQUEST_OP: /* answer_call() has told it */
         break;
     case REQUEST_INDEX:
     case REQUEST_AUTH:
@@ -145,11 +145,11 @@ static struct reply reply_to(struct world *world, enum request_type type)
 
 static struct pending pending_of(struct client *client, const struct request *request)
 {
-    const struct kv_argument *key = &request->call.pair[0];
+    const struct kv_argument *key = &request->op.pair[0];
     struct pending pending = {
         .client = client,
         .type = request->type,
-        .opcode = request->call.opcode,
+        .opcode = request->op.opcode,
         .noreply = request->noreply,
     };
     if (key->size > 0)
@@ -222,7 +222,7 @@ static enum client_verdict on_request(void *context, struct client *client,
     bool is_told = answer_call(world, client, &asked);
     struct reply reply = reply_to(world, request->type);
     client_answer(client, request, is_told ? NULL : &reply);
-    const struct kv_argument *key = &request->call.pair[0];
+    const struct kv_argument *key = &request->op.pair[0];
     if (key->size > 0) /* borrowed until the end of the call, whatever the answer did */
         ck_assert_int_eq(memcmp(asked.key, key->bytes, key->size), 0);
     return CLIENT_ANSWERED;
@@ -232,7 +232,7 @@ static uint32_t value_size(void *context, const struct client *client, struct re
 {
     const struct world *world = context;
     (void)client;
-    return world->value_size > 0 ? (uint32_t)world->value_size : request->call.pair[0].size;
+    return world->value_size > 0 ? (uint32_t)world->value_size : request->op.pair[0].size;
 }
 
 static void on_note(void *context, const char *message, const char *why)
@@ -2484,10 +2484,10 @@ static void change_user(struct kv *kv, const char *name, const char *word)
         { (const uint8_t *)word, (uint32_t)strlen(word) },
     };
     uint8_t bytes[128];
-    struct kv_call call = { .opcode = KV_CALL_SET_USER, .count = 2, .arguments = bytes };
+    struct kv_op op = { .opcode = KV_OP_ACL_SETUSER, .count = 2, .arguments = bytes };
     for (int i = 0; i < 2; i++)
-        call.arguments_size += kv_argument_encode(&arguments[i], bytes + call.arguments_size);
-    kv_call(kv, &call, NULL);
+        op.arguments_size += kv_argument_encode(&arguments[i], bytes + op.arguments_size);
+    kv_op_apply(kv, &op, NULL);
     clients_change_users(world.clients, kv);
 }
 
@@ -2635,7 +2635,7 @@ START_TEST(a_node_that_cannot_name_a_guest_to_the_leader_catches_up_first)
     settle(&world, &peer);
     ck_assert_uint_eq(world.pending_count, 1);
     ck_assert_int_eq(world.pending[world.pending_first].opcode,
-                     _i == 0 ? KV_CALL_SAY : KV_CALL_GET);
+                     _i == 0 ? KV_OP_LITERAL : KV_OP_GET);
     world.manner = AT_ONCE;
     complete(&world, 1);
     settle(&world, &peer);
@@ -2704,7 +2704,7 @@ static void ask_with_users(struct kv *kv, const char *before, const char *replie
     settle(&world, &peer);
     expect_in(&peer, "");
     ck_assert_uint_eq(world.pending_count, 1);
-    ck_assert_int_eq(world.pending[world.pending_first].opcode, KV_CALL_SAY);
+    ck_assert_int_eq(world.pending[world.pending_first].opcode, KV_OP_LITERAL);
     world.manner = AT_ONCE;
 }
 

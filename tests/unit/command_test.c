@@ -18,23 +18,23 @@
 /* clang-format off */
 static const struct {
     const char *name;
-    struct kv_command command;
+    struct kv_record command;
 } proper[] = {
-    { "set",               { .type = KV_SET, KEY("motto"), VALUE("hello") } },
-    { "set, expiring",     { .type = KV_SET, .ttl_ms = UINT64_C(0x1122334455667788), KEY("k"),
+    { "set",               { .type = KV_RECORD_SET, KEY("motto"), VALUE("hello") } },
+    { "set, expiring",     { .type = KV_RECORD_SET, .ttl_ms = UINT64_C(0x1122334455667788), KEY("k"),
                              VALUE("v") } },
-    { "set of nothing",    { .type = KV_SET, KEY("k") } },
-    { "set, identified",   { .type = KV_SET, .has_identity = true, .client = 7,
+    { "set of nothing",    { .type = KV_RECORD_SET, KEY("k") } },
+    { "set, identified",   { .type = KV_RECORD_SET, .has_identity = true, .client = 7,
                              .sequence = UINT64_MAX, KEY("key"), VALUE("\0\1\2") } },
-    { "cas",               { .type = KV_CAS, .compare = UINT64_C(0x8877665544332211), KEY("k"),
+    { "cas",               { .type = KV_RECORD_CAS, .compare = UINT64_C(0x8877665544332211), KEY("k"),
                              VALUE("v") } },
-    { "cas, not existing", { .type = KV_CAS, .ttl_ms = 1, KEY("k"), VALUE("v") } },
-    { "delete",            { .type = KV_DELETE, KEY("key") } },
-    { "delete, identified", { .type = KV_DELETE, .has_identity = true, .client = UINT64_MAX,
+    { "cas, not existing", { .type = KV_RECORD_CAS, .ttl_ms = 1, KEY("k"), VALUE("v") } },
+    { "delete",            { .type = KV_RECORD_DELETE, KEY("key") } },
+    { "delete, identified", { .type = KV_RECORD_DELETE, .has_identity = true, .client = UINT64_MAX,
                               .sequence = 1, KEY("key") } },
-    { "an empty key",      { .type = KV_SET, VALUE("v") } },
-    { "a call",            { .type = KV_CALL, VALUE(PERSIST_K) } },
-    { "a call, identified", { .type = KV_CALL, .has_identity = true, .client = 7, VALUE(PERSIST_K) } },
+    { "an empty key",      { .type = KV_RECORD_SET, VALUE("v") } },
+    { "a call",            { .type = KV_RECORD_OP, VALUE(PERSIST_K) } },
+    { "a call, identified", { .type = KV_RECORD_OP, .has_identity = true, .client = 7, VALUE(PERSIST_K) } },
 };
 /* clang-format on */
 #define PROPER ((int)(sizeof(proper) / sizeof(proper[0])))
@@ -44,7 +44,7 @@ static bool same_bytes(const uint8_t *a, const uint8_t *b, size_t size)
     return size == 0 || memcmp(a, b, size) == 0;
 }
 
-static bool same(const struct kv_command *a, const struct kv_command *b)
+static bool same(const struct kv_record *a, const struct kv_record *b)
 {
     return a->type == b->type && a->has_identity == b->has_identity && a->client == b->client &&
            a->sequence == b->sequence && a->ttl_ms == b->ttl_ms && a->compare == b->compare &&
@@ -63,11 +63,11 @@ static uint8_t *exact_copy(const uint8_t *bytes, size_t size)
     return copy;
 }
 
-static uint8_t *encoded(const struct kv_command *command, size_t *size)
+static uint8_t *encoded(const struct kv_record *command, size_t *size)
 {
-    *size = kv_command_size(command);
+    *size = kv_record_size(command);
     uint8_t *bytes = (uint8_t *)malloc(*size);
-    if (bytes == NULL || kv_command_encode(command, bytes) != *size)
+    if (bytes == NULL || kv_record_encode(command, bytes) != *size)
         ck_abort_msg("not encoded to %zu bytes", *size);
     return bytes;
 }
@@ -76,8 +76,8 @@ START_TEST(what_is_encoded_is_decoded)
 {
     size_t size;
     uint8_t *bytes = encoded(&proper[_i].command, &size);
-    struct kv_command got;
-    ck_assert_msg(kv_command_decode(bytes, size, &got) == size, "%s", proper[_i].name);
+    struct kv_record got;
+    ck_assert_msg(kv_record_decode(bytes, size, &got) == size, "%s", proper[_i].name);
     ck_assert_msg(same(&got, &proper[_i].command), "%s", proper[_i].name);
     free(bytes);
 }
@@ -88,8 +88,8 @@ START_TEST(the_largest_sizes_come_back)
     static uint8_t key[KV_KEY_SIZE_MAX], value[200000];
     memset(key, 'k', sizeof(key));
     memset(value, 'v', sizeof(value));
-    struct kv_command command = {
-        .type = KV_SET,
+    struct kv_record command = {
+        .type = KV_RECORD_SET,
         .key = key,
         .key_size = KV_KEY_SIZE_MAX,
         .value = value,
@@ -97,10 +97,10 @@ START_TEST(the_largest_sizes_come_back)
     };
     size_t size;
     uint8_t *bytes = encoded(&command, &size);
-    struct kv_command got;
-    ck_assert_uint_eq(kv_command_decode(bytes, size, &got), size);
+    struct kv_record got;
+    ck_assert_uint_eq(kv_record_decode(bytes, size, &got), size);
     ck_assert(same(&got, &command));
-    ck_assert_uint_eq(kv_command_decode(bytes, size - 1, &got), 0);
+    ck_assert_uint_eq(kv_record_decode(bytes, size - 1, &got), 0);
     free(bytes);
 }
 END_TEST
@@ -108,8 +108,8 @@ END_TEST
 /* The bytes are for ever: these may not change. */
 START_TEST(the_layout_is_the_documented_one)
 {
-    const struct kv_command command = {
-        .type = KV_CAS,
+    const struct kv_record command = {
+        .type = KV_RECORD_CAS,
         .has_identity = true,
         .client = UINT64_C(0x2122232425262728),
         .sequence = UINT64_C(0x3132333435363738),
@@ -172,17 +172,17 @@ static const struct {
 
 START_TEST(only_whole_and_proper_commands_are_taken)
 {
-    uint8_t bytes[KV_COMMAND_HEADER_SIZE + 64] = { 0 };
+    uint8_t bytes[KV_RECORD_HEADER_SIZE + 64] = { 0 };
     bytes[0] = wire[_i].type;
     bytes[1] = wire[_i].flags;
     bytes[2] = wire[_i].key_size;
     bytes[4] = wire[_i].value_size;
     bytes[8] = wire[_i].ttl;
     bytes[16] = wire[_i].compare;
-    size_t size = KV_COMMAND_HEADER_SIZE + wire[_i].follows;
+    size_t size = KV_RECORD_HEADER_SIZE + wire[_i].follows;
     uint8_t *exact = exact_copy(bytes, size);
-    struct kv_command got = { .client = 12345 };
-    size_t taken = kv_command_decode(exact, size, &got);
+    struct kv_record got = { .client = 12345 };
+    size_t taken = kv_record_decode(exact, size, &got);
     free(exact);
 
     ck_assert_msg(taken == wire[_i].taken, "%s: takes %zu", wire[_i].name, taken);
@@ -193,37 +193,37 @@ END_TEST
 
 START_TEST(each_byte_of_the_numbers_that_must_be_0_is_looked_at)
 {
-    uint8_t bytes[KV_COMMAND_HEADER_SIZE + 8] = { 0 };
-    struct kv_command got;
-    for (size_t i = 4; i < KV_COMMAND_HEADER_SIZE; i++) {
-        bytes[0] = KV_DELETE;
+    uint8_t bytes[KV_RECORD_HEADER_SIZE + 8] = { 0 };
+    struct kv_record got;
+    for (size_t i = 4; i < KV_RECORD_HEADER_SIZE; i++) {
+        bytes[0] = KV_RECORD_DELETE;
         bytes[i] = 1;
-        ck_assert_msg(kv_command_decode(bytes, sizeof(bytes), &got) == 0, "byte %zu", i);
+        ck_assert_msg(kv_record_decode(bytes, sizeof(bytes), &got) == 0, "byte %zu", i);
         bytes[i] = 0;
     }
-    ck_assert_uint_eq(kv_command_decode(bytes, sizeof(bytes), &got), KV_COMMAND_HEADER_SIZE);
+    ck_assert_uint_eq(kv_record_decode(bytes, sizeof(bytes), &got), KV_RECORD_HEADER_SIZE);
 }
 END_TEST
 
 START_TEST(sizes_beyond_all_memory_are_no_command)
 {
-    uint8_t bytes[KV_COMMAND_HEADER_SIZE] = { KV_SET, 0, 0xff, 0xff, 0xff, 0xff, 0xff, 0xff };
-    struct kv_command got;
-    ck_assert_uint_eq(kv_command_decode(bytes, sizeof(bytes), &got), 0);
+    uint8_t bytes[KV_RECORD_HEADER_SIZE] = { KV_RECORD_SET, 0, 0xff, 0xff, 0xff, 0xff, 0xff, 0xff };
+    struct kv_record got;
+    ck_assert_uint_eq(kv_record_decode(bytes, sizeof(bytes), &got), 0);
 }
 END_TEST
 
 START_TEST(a_value_that_is_too_long_is_no_command)
 {
-    const size_t size = KV_COMMAND_HEADER_SIZE + (size_t)KV_VALUE_SIZE_MAX + 1;
+    const size_t size = KV_RECORD_HEADER_SIZE + (size_t)KV_VALUE_SIZE_MAX + 1;
     uint8_t *bytes = (uint8_t *)calloc(size, 1);
     ck_assert_ptr_nonnull(bytes);
-    bytes[0] = KV_SET;
+    bytes[0] = KV_RECORD_SET;
     bytes[7] = KV_VALUE_SIZE_MAX >> 24;
-    struct kv_command got;
-    ck_assert_uint_eq(kv_command_decode(bytes, size, &got), size - 1);
+    struct kv_record got;
+    ck_assert_uint_eq(kv_record_decode(bytes, size, &got), size - 1);
     bytes[4] = 1;
-    ck_assert_uint_eq(kv_command_decode(bytes, size, &got), 0);
+    ck_assert_uint_eq(kv_record_decode(bytes, size, &got), 0);
     free(bytes);
 }
 END_TEST
@@ -233,12 +233,12 @@ static uint8_t *make_batch(size_t *size)
 {
     *size = 0;
     for (int i = 0; i < PROPER; i++)
-        *size += kv_command_size(&proper[i].command);
+        *size += kv_record_size(&proper[i].command);
     uint8_t *bytes = (uint8_t *)malloc(*size);
     ck_assert_ptr_nonnull(bytes);
     uint8_t *end = bytes;
     for (int i = 0; i < PROPER; i++)
-        end += kv_command_encode(&proper[i].command, end);
+        end += kv_record_encode(&proper[i].command, end);
     return bytes;
 }
 
@@ -247,9 +247,9 @@ static uint8_t *make_batch(size_t *size)
 static int decode_all(const uint8_t *bytes, size_t size)
 {
     int count = 0;
-    struct kv_command command;
+    struct kv_record command;
     for (;;) {
-        size_t taken = kv_command_decode(bytes, size, &command);
+        size_t taken = kv_record_decode(bytes, size, &command);
         if (taken == 0)
             return count;
         size_t again_size;
@@ -270,11 +270,11 @@ START_TEST(a_batch_cut_anywhere_gives_the_commands_that_are_whole)
     size_t size;
     uint8_t *batch = make_batch(&size);
     int whole = 0;
-    size_t next = kv_command_size(&proper[0].command);
+    size_t next = kv_record_size(&proper[0].command);
     for (size_t cut = 0; cut <= size; cut++) {
         if (cut == next) {
             whole++;
-            next += whole < PROPER ? kv_command_size(&proper[whole].command) : 1;
+            next += whole < PROPER ? kv_record_size(&proper[whole].command) : 1;
         }
         uint8_t *exact = exact_copy(batch, cut);
         ck_assert_msg(decode_all(exact, cut) == whole, "cut at %zu", cut);
@@ -329,19 +329,19 @@ END_TEST
 START_TEST(a_read_is_no_command)
 {
     uint8_t bytes[] = "\4\0\0\0\45\0\0\0" ZEROS_8 ZEROS_8 PERSIST_K;
-    struct kv_command got;
-    ck_assert_uint_eq(kv_command_decode(bytes, sizeof(bytes) - 1, &got), sizeof(bytes) - 1);
-    bytes[KV_COMMAND_HEADER_SIZE] = 0;
-    bytes[KV_COMMAND_HEADER_SIZE + 1] = 1; /* KV_CALL_GET, which takes the same */
-    ck_assert_uint_eq(kv_command_decode(bytes, sizeof(bytes) - 1, &got), 0);
+    struct kv_record got;
+    ck_assert_uint_eq(kv_record_decode(bytes, sizeof(bytes) - 1, &got), sizeof(bytes) - 1);
+    bytes[KV_RECORD_HEADER_SIZE] = 0;
+    bytes[KV_RECORD_HEADER_SIZE + 1] = 1; /* KV_OP_GET, which takes the same */
+    ck_assert_uint_eq(kv_record_decode(bytes, sizeof(bytes) - 1, &got), 0);
 }
 END_TEST
 
 START_TEST(a_delete_with_a_value_is_not_encoded)
 {
-    const struct kv_command command = { .type = KV_DELETE, KEY("k"), VALUE("v") };
+    const struct kv_record command = { .type = KV_RECORD_DELETE, KEY("k"), VALUE("v") };
     uint8_t bytes[100];
-    (void)kv_command_encode(&command, bytes);
+    (void)kv_record_encode(&command, bytes);
 }
 END_TEST
 

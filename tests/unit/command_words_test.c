@@ -28,17 +28,17 @@ static uint32_t cut(const char *text, struct kv_argument arguments[ARGUMENTS_MAX
 /* "options number number argument…": options as hexadecimal digits, arguments that are no text as #number. */
 static void print_call(const struct command_scratch *scratch, char text[TEXT_SIZE])
 {
-    struct kv_call call = scratch->call;
+    struct kv_op op = scratch->op;
     struct kv_argument argument;
     size_t offset = 0;
-    int size = snprintf(text, TEXT_SIZE, "%x %" PRId64 " %" PRId64, call.options, call.numbers[0],
-                        call.numbers[1]);
+    int size = snprintf(text, TEXT_SIZE, "%x %" PRId64 " %" PRId64, op.options, op.numbers[0],
+                        op.numbers[1]);
 
     if (scratch->size > 0) {
-        call.arguments = scratch->bytes;
-        call.arguments_size = scratch->size;
+        op.arguments = scratch->bytes;
+        op.arguments_size = scratch->size;
     }
-    while (kv_call_next(&call, &offset, &argument)) {
+    while (kv_op_next(&op, &offset, &argument)) {
         bool is_text = argument.size == 0 || argument.bytes[argument.size - 1] >= ' ';
         size_t left = TEXT_SIZE - (size_t)size;
         size += is_text ? snprintf(text + size, left, " %.*s", (int)argument.size,
@@ -155,7 +155,7 @@ START_TEST(words_make_the_call)
     const struct command command = { .name = "x", .words = rows[_i].words };
     char text[TEXT_SIZE];
 
-    ask(&command, rows[_i].request, ENTRY_LEVEL_CALLS, text);
+    ask(&command, rows[_i].request, ENTRY_LEVEL_OPS, text);
     ck_assert_msg(strcmp(text, rows[_i].expected) == 0, "%s: %s: %s", rows[_i].words,
                   rows[_i].request, text);
 }
@@ -234,7 +234,7 @@ START_TEST(options_have_the_bits_that_are_in_logs)
 {
     char text[TEXT_SIZE];
 
-    ask(NULL, old[_i][0], ENTRY_LEVEL_CALLS, text);
+    ask(NULL, old[_i][0], ENTRY_LEVEL_OPS, text);
     ck_assert_msg(strcmp(text, old[_i][1]) == 0, "%s: %s", old[_i][0], text);
 }
 END_TEST

@@ -47,11 +47,11 @@ static void many_key(char *key, uint32_t i)
     }
 }
 
-static struct kv_command many_command(enum kv_command_type type, const char *key)
+static struct kv_record many_command(enum kv_record_type type, const char *key)
 {
     static const uint8_t value[32] = { 1, 2, 3 };
-    struct kv_command command = { .type = type, .key = (const uint8_t *)key, .key_size = 16 };
-    if (type == KV_SET) {
+    struct kv_record command = { .type = type, .key = (const uint8_t *)key, .key_size = 16 };
+    if (type == KV_RECORD_SET) {
         command.value = value;
         command.value_size = sizeof(value);
     }
@@ -81,7 +81,7 @@ START_TEST(no_command_asks_for_more_than_a_chunk_or_so_even_if_one_slot_holds_a_
     const uint32_t keys = (_i == 0 ? MANY : MANY / 4) / test_stride();
     for (uint32_t i = 0; i < keys; i++) {
         many_key(key, i);
-        struct kv_command command = many_command(KV_SET, key);
+        struct kv_record command = many_command(KV_RECORD_SET, key);
         command.ttl_ms = _i == 0 ? 0 : 1 + i % 1000 * 100;
         struct kv_result result;
         counting.bytes_asked = counting.calls = 0;
@@ -96,7 +96,7 @@ START_TEST(no_command_asks_for_more_than_a_chunk_or_so_even_if_one_slot_holds_a_
 
     for (uint32_t i = 0; _i == 0 && i < keys; i++) {
         many_key(key, i);
-        struct kv_command command = many_command(KV_DELETE, key);
+        struct kv_record command = many_command(KV_RECORD_DELETE, key);
         struct kv_result result;
         counting.bytes_asked = counting.calls = 0;
         kv_apply_for(kv, &command, &result);
@@ -125,7 +125,7 @@ START_TEST(a_store_can_be_given_back_in_parts)
     for (uint32_t i = 0; i < 20000; i++) {
         many_key(key, i);
         key[1] = i % 2 == 0 ? 't' : key[14];
-        struct kv_command command = many_command(KV_SET, key);
+        struct kv_record command = many_command(KV_RECORD_SET, key);
         command.value = value;
         command.value_size = i % 10 == 0 ? sizeof value : 20;
         command.ttl_ms = i % 3 == 0 ? 1000 : 0;
@@ -166,9 +166,9 @@ static void count_visit(void *context, const uint8_t *key, size_t key_size,
     scan->visits_in_step++;
 }
 
-static void apply(struct kv *kv, enum kv_command_type type, const char *key)
+static void apply(struct kv *kv, enum kv_record_type type, const char *key)
 {
-    struct kv_command command = {
+    struct kv_record command = {
         .type = type,
         .key = (const uint8_t *)key,
         .key_size = (uint16_t)strlen(key),
@@ -189,7 +189,7 @@ START_TEST(a_scan_visits_every_key_that_stays_while_others_come_and_go)
     char key[32];
     for (int i = 0; i < STAY; i++) {
         (void)snprintf(key, sizeof(key), "{t}stay%d", i);
-        apply(kv, KV_SET, key);
+        apply(kv, KV_RECORD_SET, key);
     }
     uint64_t cursor = 0;
     do {
@@ -203,7 +203,7 @@ START_TEST(a_scan_visits_every_key_that_stays_while_others_come_and_go)
         for (uint32_t changes = random >> 8 & 2047; changes > 0; changes--) {
             random = random * 1664525u + 1013904223u;
             (void)snprintf(key, sizeof(key), "{t}come%u", (random >> 8) % COME);
-            apply(kv, grows ? KV_SET : KV_DELETE, key);
+            apply(kv, grows ? KV_RECORD_SET : KV_RECORD_DELETE, key);
         }
     } while (cursor != 0);
     for (int i = 0; i < STAY; i++)

@@ -17,7 +17,7 @@ static const uint8_t hash_key[KV_HASH_KEY_SIZE] = "sixteen byte key";
 
 /* A call, and what is answered; "@700" moves the log clock. */
 struct step {
-    const char *call, *answer;
+    const char *op, *answer;
 };
 
 /* clang-format off */
@@ -42,16 +42,16 @@ static const struct {
         { "15 SET k last", "OK" },
         { "15 SET l last", "OK" },
         { "GET k", "\"zero\"" },
-        { "KEYS", "1" },
+        { "DBSIZE", "1" },
         { "15 KEYS", "2" },
         { "15 DELETE k", "1" },
         { "GET k", "\"zero\"" },
         { "15 CLEAR", "OK" },
         { "15 KEYS", "0" },
-        { "KEYS", "1" },
+        { "DBSIZE", "1" },
         { "3 SET k three", "OK" },
         { "3 CLEAR ; 1", "OK" },
-        { "KEYS", "0" },
+        { "DBSIZE", "0" },
         { "3 KEYS", "0" },
     } },
     { "keys go from one database to another", {
@@ -72,14 +72,14 @@ static const struct {
     } },
     { "databases are exchanged", {
         { "SET k zero", "OK" },
-        { "SWAP ; 0 9", "OK" },
+        { "SWAPDB ; 0 9", "OK" },
         { "GET k", "null" },
         { "9 GET k", "\"zero\"" },
         { "SET k new", "OK" },
-        { "SWAP ; 9 0", "OK" },
+        { "SWAPDB ; 9 0", "OK" },
         { "GET k", "\"zero\"" },
         { "9 GET k", "\"new\"" },
-        { "SWAP ; 9 9", "OK" },
+        { "SWAPDB ; 9 9", "OK" },
         { "9 GET k", "\"new\"" },
     } },
     { "set if absent", {
@@ -101,11 +101,11 @@ static const struct {
     } },
     { "set with a time", {
         { "SET k v ; 100 AT_FROM_NOW", "OK" },
-        { "EXPIRY k", "100" },
+        { "TTL k", "100" },
         { "SET k w ; KEEP_EXPIRY", "OK" },
-        { "EXPIRY k", "100" },
+        { "TTL k", "100" },
         { "SET other w ; KEEP_EXPIRY", "OK" },
-        { "EXPIRY other", "-1" },
+        { "TTL other", "-1" },
         { "@1099", NULL },
         { "GET k", "\"w\"" },
         { "@1100", NULL },
@@ -118,25 +118,25 @@ static const struct {
         { "EXISTS k", "0" },
         { "SET k x ; 200 AT_FROM_NOW", "OK" },
         { "SET k x", "OK" },
-        { "EXPIRY k", "-1" },
+        { "TTL k", "-1" },
     } },
     { "set many", {
-        { "SET_MANY a 1 b 2 a 3", "OK" },
-        { "GET_MANY a b c a", "[\"3\" \"2\" null \"3\"]" },
-        { "SET_MANY c 1 a 1 ; IF_ABSENT", "0" },
+        { "MSET a 1 b 2 a 3", "OK" },
+        { "MGET a b c a", "[\"3\" \"2\" null \"3\"]" },
+        { "MSET c 1 a 1 ; IF_ABSENT", "0" },
         { "GET c", "null" },
-        { "SET_MANY c 1 d 2 c 3 ; IF_ABSENT", "1" },
-        { "GET_MANY c d", "[\"3\" \"2\"]" },
+        { "MSET c 1 d 2 c 3 ; IF_ABSENT", "1" },
+        { "MGET c d", "[\"3\" \"2\"]" },
         { "EXPIRE a ; 10 AT_FROM_NOW", "1" },
-        { "SET_MANY a 1", "OK" },
-        { "EXPIRY a", "-1" },
+        { "MSET a 1", "OK" },
+        { "TTL a", "-1" },
     } },
     { "delete", {
-        { "SET_MANY a 1 b 2 c 3", "OK" },
-        { "DELETE a x b a", "2" },
-        { "DELETE a", "0" },
-        { "DELETE c ; WITH_OLD", "\"3\"" },
-        { "DELETE c ; WITH_OLD", "null" },
+        { "MSET a 1 b 2 c 3", "OK" },
+        { "DEL a x b a", "2" },
+        { "DEL a", "0" },
+        { "DEL c ; WITH_OLD", "\"3\"" },
+        { "DEL c ; WITH_OLD", "null" },
         { "EXISTS a b c", "0" },
     } },
     { "exists, type, length", {
@@ -144,8 +144,8 @@ static const struct {
         { "EXISTS k k x k", "3" },
         { "TYPE k", "string" },
         { "TYPE x", "none" },
-        { "LENGTH k", "3" },
-        { "LENGTH x", "0" },
+        { "STRLEN k", "3" },
+        { "STRLEN x", "0" },
     } },
     { "fields of a hash", {
         { "HSET h a 1 b 2 a 3", "2" },
@@ -162,10 +162,10 @@ static const struct {
         { "HDEL h a x a", "1" },
         { "HLEN h", "2" },
         { "TYPE h", "hash" },
-        { "ENCODING h", "\"listpack\"" },
+        { "OBJECT_ENCODING h", "\"listpack\"" },
         { "EXPIRE h ; 10 AT_FROM_NOW", "1" },
         { "HSET h d 1", "1" },
-        { "EXPIRY h", "10" },
+        { "TTL h", "10" },
         { "HDEL h b c d", "3" },
         { "EXISTS h", "0" },
         { "HGETALL h", "{}" },
@@ -215,7 +215,7 @@ static const struct {
         { "SINTERCARD a b ; 1", "1" },
         { "EXPIRE a ; 10 AT_FROM_NOW", "1" },
         { "SSTORE a a b ; 2", "2" },
-        { "EXPIRY a", "-1" },
+        { "TTL a", "-1" },
         { "SMEMBERS a", "[\"1\" \"2\"]" },
         { "SET k v", "OK" },
         { "SSTORE k a b ; 1", "5" },
@@ -230,15 +230,15 @@ static const struct {
         { "HGET k f", "!WRONG_TYPE" },
         { "SADD h m", "!WRONG_TYPE" },
         { "GET s", "!WRONG_TYPE" },
-        { "GET_MANY k h s", "[\"v\" null null]" },
+        { "MGET k h s", "[\"v\" null null]" },
         { "SCOMBINE s x k", "!WRONG_TYPE" },
         { "SMOVE s h m", "!WRONG_TYPE" },
         { "APPEND h v", "!WRONG_TYPE" },
-        { "COMBINE_BITS s k k", "1" },
-        { "COMBINE_BITS s k h", "!WRONG_TYPE" },
+        { "BITOP s k k", "1" },
+        { "BITOP s k h", "!WRONG_TYPE" },
         { "SET h v ; WITH_OLD", "!WRONG_TYPE" },
-        { "DELETE h ; WITH_OLD", "!WRONG_TYPE" },
-        { "TOGETHER | GET h | HGET h f", "[!WRONG_TYPE \"v\"]" },
+        { "DEL h ; WITH_OLD", "!WRONG_TYPE" },
+        { "MULTI | GET h | HGET h f", "[!WRONG_TYPE \"v\"]" },
         { "RENAME h k", "OK" },
         { "HGET k f", "\"v\"" },
         { "COPY k l", "1" },
@@ -265,9 +265,9 @@ static const struct {
         { "ZADD z %00%00%00%00%00%00%f0%ff m ; ADD_SCORE IF_ABSENT", "null" },
     } },
     { "say", {
-        { "SAY hello", "\"hello\"" },
-        { "SAY PONG ; AS_WORD", "PONG" },
-        { "SAY ERR%20no ; AS_ERROR", "!ERR%20no" },
+        { "LITERAL hello", "\"hello\"" },
+        { "LITERAL PONG ; AS_WORD", "PONG" },
+        { "LITERAL ERR%20no ; AS_ERROR", "!ERR%20no" },
     } },
     { "append", {
         { "APPEND k ''", "0" },
@@ -276,123 +276,123 @@ static const struct {
         { "EXPIRE k ; 10 AT_FROM_NOW", "1" },
         { "APPEND k %00d", "5" },
         { "GET k", "\"abc%00d\"" },
-        { "EXPIRY k", "10" },
+        { "TTL k", "10" },
     } },
     { "set a range", {
-        { "SET_RANGE k '' ; 5", "0" },
+        { "SETRANGE k '' ; 5", "0" },
         { "EXISTS k", "0" },
-        { "SET_RANGE k x ; 2", "3" },
+        { "SETRANGE k x ; 2", "3" },
         { "GET k", "\"%00%00x\"" },
         { "SET k Hello", "OK" },
-        { "SET_RANGE k '' ; 90", "5" },
-        { "SET_RANGE k ipp ; 1", "5" },
+        { "SETRANGE k '' ; 90", "5" },
+        { "SETRANGE k ipp ; 1", "5" },
         { "GET k", "\"Hippo\"" },
-        { "SET_RANGE k !! ; 4", "6" },
+        { "SETRANGE k !! ; 4", "6" },
         { "GET k", "\"Hipp!!\"" },
     } },
     { "combine bits", {
-        { "SET_MANY a %ff%0f b %3c c ''", "OK" },
-        { "COMBINE_BITS to a b ; 0", "2" },
+        { "MSET a %ff%0f b %3c c ''", "OK" },
+        { "BITOP to a b ; 0", "2" },
         { "GET to", "\"<%00\"" },
-        { "COMBINE_BITS to a b ; 1", "2" },
+        { "BITOP to a b ; 1", "2" },
         { "GET to", "\"%ff%0f\"" },
-        { "COMBINE_BITS to a b a ; 2", "2" },
+        { "BITOP to a b a ; 2", "2" },
         { "GET to", "\"<%00\"" },
         { "EXPIRE a ; 10 AT_FROM_NOW", "1" },
-        { "COMBINE_BITS a a ; 3", "2" },
+        { "BITOP a a ; 3", "2" },
         { "GET a", "\"%00%f0\"" },
-        { "EXPIRY a", "-1" },
-        { "COMBINE_BITS a none c ; 1", "0" },
+        { "TTL a", "-1" },
+        { "BITOP a none c ; 1", "0" },
         { "EXISTS a", "0" },
     } },
     { "what two values have in common", {
-        { "SET_MANY a ohmytext b mynewtext", "OK" },
-        { "COMMON a b", "\"mytext\"" },
-        { "COMMON a b ; 0 1", "6" },
-        { "COMMON a b ; 0 2", "{\"matches\" [[[4 7] [5 8]] [[2 3] [0 1]]] \"len\" 6}" },
-        { "COMMON a b ; 4 3", "{\"matches\" [[[4 7] [5 8] 4]] \"len\" 6}" },
-        { "COMMON a none", "\"\"" },
-        { "COMMON none none ; 0 2", "{\"matches\" [] \"len\" 0}" },
-        { "ENCODING a", "\"embstr\"" },
-        { "ENCODING none", "null" },
+        { "MSET a ohmytext b mynewtext", "OK" },
+        { "LCS a b", "\"mytext\"" },
+        { "LCS a b ; 0 1", "6" },
+        { "LCS a b ; 0 2", "{\"matches\" [[[4 7] [5 8]] [[2 3] [0 1]]] \"len\" 6}" },
+        { "LCS a b ; 4 3", "{\"matches\" [[[4 7] [5 8] 4]] \"len\" 6}" },
+        { "LCS a none", "\"\"" },
+        { "LCS none none ; 0 2", "{\"matches\" [] \"len\" 0}" },
+        { "OBJECT_ENCODING a", "\"embstr\"" },
+        { "OBJECT_ENCODING none", "null" },
     } },
     { "get a range", {
         { "SET k abcdef", "OK" },
-        { "GET_RANGE k ; 0 -1", "\"abcdef\"" },
-        { "GET_RANGE k ; 1 2", "\"bc\"" },
-        { "GET_RANGE k ; -3 -2", "\"de\"" },
-        { "GET_RANGE k ; 4 100", "\"ef\"" },
-        { "GET_RANGE k ; 3 2", "\"\"" },
-        { "GET_RANGE k ; 6 9", "\"\"" },
-        { "GET_RANGE k ; 0 -100", "\"a\"" },
-        { "GET_RANGE k ; -100 -200", "\"\"" },
-        { "GET_RANGE k ; -200 -100", "\"a\"" },
-        { "GET_RANGE k ; -9223372036854775808 9223372036854775807", "\"abcdef\"" },
-        { "GET_RANGE x ; 0 -1", "\"\"" },
+        { "GETRANGE k ; 0 -1", "\"abcdef\"" },
+        { "GETRANGE k ; 1 2", "\"bc\"" },
+        { "GETRANGE k ; -3 -2", "\"de\"" },
+        { "GETRANGE k ; 4 100", "\"ef\"" },
+        { "GETRANGE k ; 3 2", "\"\"" },
+        { "GETRANGE k ; 6 9", "\"\"" },
+        { "GETRANGE k ; 0 -100", "\"a\"" },
+        { "GETRANGE k ; -100 -200", "\"\"" },
+        { "GETRANGE k ; -200 -100", "\"a\"" },
+        { "GETRANGE k ; -9223372036854775808 9223372036854775807", "\"abcdef\"" },
+        { "GETRANGE x ; 0 -1", "\"\"" },
     } },
     { "add", {
-        { "ADD k ; 5", "5" },
-        { "ADD k ; -7", "-2" },
+        { "INCRBY k ; 5", "5" },
+        { "INCRBY k ; -7", "-2" },
         { "GET k", "\"-2\"" },
         { "EXPIRE k ; 10 AT_FROM_NOW", "1" },
-        { "ADD k ; 2", "0" },
-        { "EXPIRY k", "10" },
+        { "INCRBY k ; 2", "0" },
+        { "TTL k", "10" },
         { "SET k 9223372036854775806", "OK" },
-        { "ADD k ; 1", "9223372036854775807" },
-        { "ADD k ; 1", "!OVERFLOW" },
+        { "INCRBY k ; 1", "9223372036854775807" },
+        { "INCRBY k ; 1", "!OVERFLOW" },
         { "SET k -9223372036854775808", "OK" },
-        { "ADD k ; 1", "-9223372036854775807" },
-        { "ADD k ; -1", "-9223372036854775808" },
-        { "ADD k ; -1", "!OVERFLOW" },
+        { "INCRBY k ; 1", "-9223372036854775807" },
+        { "INCRBY k ; -1", "-9223372036854775808" },
+        { "INCRBY k ; -1", "!OVERFLOW" },
         { "GET k", "\"-9223372036854775808\"" },
     } },
     { "what is no number", {
-        { "SET_MANY a '' b - c 01 d +1 e -0 f 1%20 g %201 h 9223372036854775808", "OK" },
-        { "ADD a ; 1", "!NOT_A_NUMBER" },
-        { "ADD b ; 1", "!NOT_A_NUMBER" },
-        { "ADD c ; 1", "!NOT_A_NUMBER" },
-        { "ADD d ; 1", "!NOT_A_NUMBER" },
-        { "ADD e ; 1", "!NOT_A_NUMBER" },
-        { "ADD f ; 1", "!NOT_A_NUMBER" },
-        { "ADD g ; 1", "!NOT_A_NUMBER" },
-        { "ADD h ; 1", "!NOT_A_NUMBER" },
-        { "SET_MANY a -9223372036854775809 b 18446744073709551617 c 1.0 d 1a e -00 f 0", "OK" },
-        { "ADD a ; 1", "!NOT_A_NUMBER" },
-        { "ADD b ; 1", "!NOT_A_NUMBER" },
-        { "ADD c ; 1", "!NOT_A_NUMBER" },
-        { "ADD d ; 1", "!NOT_A_NUMBER" },
-        { "ADD e ; 1", "!NOT_A_NUMBER" },
-        { "ADD f ; 1", "1" },
+        { "MSET a '' b - c 01 d +1 e -0 f 1%20 g %201 h 9223372036854775808", "OK" },
+        { "INCRBY a ; 1", "!NOT_A_NUMBER" },
+        { "INCRBY b ; 1", "!NOT_A_NUMBER" },
+        { "INCRBY c ; 1", "!NOT_A_NUMBER" },
+        { "INCRBY d ; 1", "!NOT_A_NUMBER" },
+        { "INCRBY e ; 1", "!NOT_A_NUMBER" },
+        { "INCRBY f ; 1", "!NOT_A_NUMBER" },
+        { "INCRBY g ; 1", "!NOT_A_NUMBER" },
+        { "INCRBY h ; 1", "!NOT_A_NUMBER" },
+        { "MSET a -9223372036854775809 b 18446744073709551617 c 1.0 d 1a e -00 f 0", "OK" },
+        { "INCRBY a ; 1", "!NOT_A_NUMBER" },
+        { "INCRBY b ; 1", "!NOT_A_NUMBER" },
+        { "INCRBY c ; 1", "!NOT_A_NUMBER" },
+        { "INCRBY d ; 1", "!NOT_A_NUMBER" },
+        { "INCRBY e ; 1", "!NOT_A_NUMBER" },
+        { "INCRBY f ; 1", "1" },
     } },
     { "add decimals", {
-        { "ADD_DECIMAL k 10.5", "\"10.5\"" },
-        { "ADD_DECIMAL k 0.1", "\"10.6\"" },
-        { "ADD_DECIMAL k -5", "\"5.6\"" },
+        { "INCRBYFLOAT k 10.5", "\"10.5\"" },
+        { "INCRBYFLOAT k 0.1", "\"10.6\"" },
+        { "INCRBYFLOAT k -5", "\"5.6\"" },
         { "EXPIRE k ; 10 AT_FROM_NOW", "1" },
-        { "ADD_DECIMAL k 5.0e3", "\"5005.6\"" },
-        { "EXPIRY k", "10" },
-        { "ADD k ; 1", "!NOT_A_NUMBER" },
-        { "ADD_DECIMAL k abc", "!NOT_A_DECIMAL" },
-        { "ADD_DECIMAL k 1e64", "!DECIMAL_OVERFLOW" },
+        { "INCRBYFLOAT k 5.0e3", "\"5005.6\"" },
+        { "TTL k", "10" },
+        { "INCRBY k ; 1", "!NOT_A_NUMBER" },
+        { "INCRBYFLOAT k abc", "!NOT_A_DECIMAL" },
+        { "INCRBYFLOAT k 1e64", "!DECIMAL_OVERFLOW" },
         { "SET k %201", "OK" },
-        { "ADD_DECIMAL k 1", "!NOT_A_DECIMAL" },
+        { "INCRBYFLOAT k 1", "!NOT_A_DECIMAL" },
         { "GET k", "\"%201\"" },
     } },
     { "expire", {
         { "EXPIRE k ; 10 AT_FROM_NOW", "0" },
-        { "EXPIRY k", "-2" },
+        { "TTL k", "-2" },
         { "SET k v", "OK" },
         { "PERSIST k", "0" },
         { "EXPIRE k ; 10 AT_FROM_NOW", "1" },
-        { "EXPIRY k", "10" },
+        { "TTL k", "10" },
         { "PERSIST k", "1" },
-        { "EXPIRY k", "-1" },
+        { "TTL k", "-1" },
         { "GET k", "\"v\"" },
         { "EXPIRE k ; 9223372036854775807 AT_FROM_NOW", "!BAD_TIME" },
         { "EXPIRE x ; 9223372036854775807 AT_FROM_NOW", "!BAD_TIME" },
         { "EXPIRE k ; -9223372036854775808 AT_FROM_NOW", "1" },
         { "EXISTS k", "0" },
-        { "KEYS", "0" },
+        { "DBSIZE", "0" },
         { "SET k v", "OK" },
         { "EXPIRE k ; 1000 AT_UNIX", "1" },
         { "EXISTS k", "0" },
@@ -408,7 +408,7 @@ static const struct {
         { "EXPIRE k ; 10 AT_FROM_NOW IF_LATER", "0" },
         { "EXPIRE k ; 20 AT_FROM_NOW IF_ABSENT", "0" },
         { "EXPIRE k ; 20 AT_FROM_NOW IF_LATER", "1" },
-        { "EXPIRY k", "20" },
+        { "TTL k", "20" },
         { "EXPIRE k ; 5 AT_FROM_NOW IF_PRESENT IF_EARLIER", "1" },
         { "EXPIRE k ; -5 AT_FROM_NOW IF_LATER", "0" },
         { "EXPIRE k ; -5 AT_FROM_NOW IF_EARLIER", "1" },
@@ -417,172 +417,172 @@ static const struct {
         { "EXPIRE k ; 10 AT_FROM_NOW IF_ABSENT", "1" },
     } },
     { "get and expire", {
-        { "GET_EXPIRE k ; 10 AT_FROM_NOW", "null" },
-        { "GET_EXPIRE k ; 0 AT_FROM_NOW", "null" },
+        { "GETEX k ; 10 AT_FROM_NOW", "null" },
+        { "GETEX k ; 0 AT_FROM_NOW", "null" },
         { "SET k v", "OK" },
-        { "GET_EXPIRE k ; 0 AT_FROM_NOW", "!BAD_TIME" },
-        { "GET_EXPIRE k ; 10 AT_FROM_NOW", "\"v\"" },
-        { "EXPIRY k", "10" },
-        { "GET_EXPIRE k ; AT_NEVER", "\"v\"" },
-        { "EXPIRY k", "-1" },
-        { "GET_EXPIRE k ; 1 AT_UNIX", "\"v\"" },
+        { "GETEX k ; 0 AT_FROM_NOW", "!BAD_TIME" },
+        { "GETEX k ; 10 AT_FROM_NOW", "\"v\"" },
+        { "TTL k", "10" },
+        { "GETEX k ; AT_NEVER", "\"v\"" },
+        { "TTL k", "-1" },
+        { "GETEX k ; 1 AT_UNIX", "\"v\"" },
         { "GET k", "null" },
     } },
     { "Unix time", {
         { "SET_UNIX_TIME ; 1700000000000", "OK" },
         { "SET k v ; 1700000061499 AT_UNIX", "OK" },
-        { "EXPIRY k", "60499" },
-        { "EXPIRY k ; IN_SECONDS", "60" },
-        { "EXPIRY k ; AT_UNIX", "1700000061499" },
-        { "EXPIRY k ; AT_UNIX IN_SECONDS", "1700000061" },
+        { "TTL k", "60499" },
+        { "TTL k ; IN_SECONDS", "60" },
+        { "TTL k ; AT_UNIX", "1700000061499" },
+        { "TTL k ; AT_UNIX IN_SECONDS", "1700000061" },
         { "EXPIRE k ; 500 AT_FROM_NOW", "1" },
-        { "EXPIRY k ; AT_UNIX", "1700000001500" },
-        { "EXPIRY k ; IN_SECONDS", "1" },
+        { "TTL k ; AT_UNIX", "1700000001500" },
+        { "TTL k ; IN_SECONDS", "1" },
         { "EXPIRE k ; 9223372036854775807 AT_UNIX", "1" },
-        { "EXPIRY k ; AT_UNIX", "9223372036854775807" },
+        { "TTL k ; AT_UNIX", "9223372036854775807" },
         { "EXPIRE k ; 9223370336854775807 AT_FROM_NOW", "!BAD_TIME" },
         { "SET k v", "OK" },
-        { "EXPIRY k ; AT_UNIX", "-1" },
-        { "EXPIRY x ; AT_UNIX IN_SECONDS", "-2" },
+        { "TTL k ; AT_UNIX", "-1" },
+        { "TTL x ; AT_UNIX IN_SECONDS", "-2" },
     } },
     { "versions", {
-        { "VERSION k", "[0]" },
+        { "WATCH k", "[0]" },
         { "GET_VERSION k", "null" },
-        { "SET_VERSION k a ; 0 0", "1" },
-        { "SET_VERSION k b ; 0 0", "!OTHER_VERSION 1" },
-        { "SET_VERSION k b ; 0 2", "!OTHER_VERSION 1" },
-        { "SET_VERSION k b ; 50 1 AT_FROM_NOW", "2" },
+        { "CAS k a ; 0 0", "1" },
+        { "CAS k b ; 0 0", "!OTHER_VERSION 1" },
+        { "CAS k b ; 0 2", "!OTHER_VERSION 1" },
+        { "CAS k b ; 50 1 AT_FROM_NOW", "2" },
         { "GET_VERSION k", "[\"b\" 2 50]" },
         { "PERSIST k", "1" },
         { "GET_VERSION k", "[\"b\" 3 -1]" },
         { "PERSIST k", "0" },
-        { "VERSION k x k", "[3 0 3]" },
-        { "SET_VERSION x b ; 0 2", "!OTHER_VERSION" },
+        { "WATCH k x k", "[3 0 3]" },
+        { "CAS x b ; 0 2", "!OTHER_VERSION" },
     } },
     { "rename", {
         { "RENAME k l", "!NO_KEY" },
         { "RENAME k k", "!NO_KEY" },
-        { "SET_MANY k v l w", "OK" },
+        { "MSET k v l w", "OK" },
         { "EXPIRE k ; 10 AT_FROM_NOW", "1" },
         { "RENAME k l ; IF_ABSENT", "0" },
         { "RENAME k k ; IF_ABSENT", "0" },
         { "RENAME k k", "OK" },
-        { "VERSION k", "[3]" },
+        { "WATCH k", "[3]" },
         { "RENAME k l", "OK" },
-        { "GET_MANY k l", "[null \"v\"]" },
-        { "EXPIRY l", "10" },
+        { "MGET k l", "[null \"v\"]" },
+        { "TTL l", "10" },
         { "RENAME l m ; IF_ABSENT", "1" },
         { "GET_VERSION m", "[\"v\" 5 10]" },
-        { "KEYS", "1" },
+        { "DBSIZE", "1" },
     } },
     { "copy", {
         { "COPY k l", "0" },
-        { "SET_MANY k v l w", "OK" },
+        { "MSET k v l w", "OK" },
         { "EXPIRE k ; 10 AT_FROM_NOW", "1" },
         { "COPY k l ; IF_ABSENT", "0" },
         { "COPY k l", "1" },
         { "GET_VERSION l", "[\"v\" 4 10]" },
         { "COPY l m ; IF_ABSENT", "1" },
-        { "GET_MANY k l m", "[\"v\" \"v\" \"v\"]" },
+        { "MGET k l m", "[\"v\" \"v\" \"v\"]" },
         { "COPY m m", "1" },
         { "GET_VERSION m", "[\"v\" 6 10]" },
     } },
     { "bits", {
-        { "GET_BIT k ; 5", "0" },
-        { "SET_BIT k ; 7 1", "0" },
+        { "GETBIT k ; 5", "0" },
+        { "SETBIT k ; 7 1", "0" },
         { "GET k", "\"%01\"" },
-        { "SET_BIT k ; 7 1", "1" },
-        { "VERSION k", "[1]" },
-        { "SET_BIT k ; 7 0", "1" },
+        { "SETBIT k ; 7 1", "1" },
+        { "WATCH k", "[1]" },
+        { "SETBIT k ; 7 0", "1" },
         { "EXPIRE k ; 10 AT_FROM_NOW", "1" },
-        { "SET_BIT k ; 23 0", "0" },
+        { "SETBIT k ; 23 0", "0" },
         { "GET k", "\"%00%00%00\"" },
-        { "EXPIRY k", "10" },
-        { "SET_BIT k ; 0 1", "0" },
-        { "GET_BIT k ; 0", "1" },
-        { "GET_BIT k ; 1", "0" },
-        { "GET_BIT k ; 24", "0" },
-        { "GET_BIT k ; 9223372036854775807", "0" },
-        { "SET_BIT k ; 800 0", "!TOO_LONG" },
-        { "SET_BIT k ; 799 1", "0" },
-        { "LENGTH k", "100" },
+        { "TTL k", "10" },
+        { "SETBIT k ; 0 1", "0" },
+        { "GETBIT k ; 0", "1" },
+        { "GETBIT k ; 1", "0" },
+        { "GETBIT k ; 24", "0" },
+        { "GETBIT k ; 9223372036854775807", "0" },
+        { "SETBIT k ; 800 0", "!TOO_LONG" },
+        { "SETBIT k ; 799 1", "0" },
+        { "STRLEN k", "100" },
     } },
     { "counting bits", {
-        { "COUNT_BITS k ; 0 -1", "0" },
+        { "BITCOUNT k ; 0 -1", "0" },
         { "SET k foobar", "OK" },
-        { "COUNT_BITS k ; 0 -1", "26" },
-        { "COUNT_BITS k ; 0 0", "4" },
-        { "COUNT_BITS k ; 1 1", "6" },
-        { "COUNT_BITS k ; 5 30 IN_BITS", "17" },
-        { "COUNT_BITS k ; 1 -2 IN_BITS", "26" },
-        { "COUNT_BITS k ; 0 -100", "4" },
-        { "COUNT_BITS k ; -100 -200", "0" },
-        { "COUNT_BITS k ; 3 2", "0" },
+        { "BITCOUNT k ; 0 -1", "26" },
+        { "BITCOUNT k ; 0 0", "4" },
+        { "BITCOUNT k ; 1 1", "6" },
+        { "BITCOUNT k ; 5 30 IN_BITS", "17" },
+        { "BITCOUNT k ; 1 -2 IN_BITS", "26" },
+        { "BITCOUNT k ; 0 -100", "4" },
+        { "BITCOUNT k ; -100 -200", "0" },
+        { "BITCOUNT k ; 3 2", "0" },
         { "SET k abcdefghijklmnopqrstuvwxyz", "OK" },
-        { "COUNT_BITS k ; 0 -1", "112" },
-        { "COUNT_BITS k ; 3 200 IN_BITS", "105" },
+        { "BITCOUNT k ; 0 -1", "112" },
+        { "BITCOUNT k ; 3 200 IN_BITS", "105" },
     } },
     { "finding bits", {
-        { "FIND_BIT k %00 ; 0 -1", "0" },
-        { "FIND_BIT k %01 ; 0 -1", "-1" },
-        { "FIND_BIT k %00 ; 5 6 TO_GIVEN", "0" },
+        { "BITPOS k %00 ; 0 -1", "0" },
+        { "BITPOS k %01 ; 0 -1", "-1" },
+        { "BITPOS k %00 ; 5 6 TO_GIVEN", "0" },
         { "SET k %ff%f0%00", "OK" },
-        { "FIND_BIT k %00 ; 0 -1", "12" },
-        { "FIND_BIT k %01 ; 2 -1", "-1" },
-        { "FIND_BIT k %00 ; 0 0 TO_GIVEN", "-1" },
+        { "BITPOS k %00 ; 0 -1", "12" },
+        { "BITPOS k %01 ; 2 -1", "-1" },
+        { "BITPOS k %00 ; 0 0 TO_GIVEN", "-1" },
         { "SET k %ff%ff%ff", "OK" },
-        { "FIND_BIT k %00 ; 0 -1", "24" },
-        { "FIND_BIT k %00 ; 0 -1 TO_GIVEN", "-1" },
-        { "FIND_BIT k %00 ; 3 -1", "-1" },
-        { "FIND_BIT k %01 ; -100 -200 TO_GIVEN", "0" },
-        { "FIND_BIT k %01 ; 7 15 IN_BITS TO_GIVEN", "7" },
+        { "BITPOS k %00 ; 0 -1", "24" },
+        { "BITPOS k %00 ; 0 -1 TO_GIVEN", "-1" },
+        { "BITPOS k %00 ; 3 -1", "-1" },
+        { "BITPOS k %01 ; -100 -200 TO_GIVEN", "0" },
+        { "BITPOS k %01 ; 7 15 IN_BITS TO_GIVEN", "7" },
         { "SET k ''", "OK" },
-        { "FIND_BIT k %00 ; 0 -1", "-1" },
-        { "FIND_BIT k %01 ; 0 -1", "-1" },
+        { "BITPOS k %00 ; 0 -1", "-1" },
+        { "BITPOS k %01 ; 0 -1", "-1" },
         { "SET k %00%00%00%00%00%00%00%00%00%01", "OK" },
-        { "FIND_BIT k %01 ; 0 -1", "79" },
-        { "FIND_BIT k %01 ; 79 79 IN_BITS TO_GIVEN", "79" },
+        { "BITPOS k %01 ; 0 -1", "79" },
+        { "BITPOS k %01 ; 79 79 IN_BITS TO_GIVEN", "79" },
     } },
     { "together", {
-        { "TOGETHER", "[]" },
-        { "TOGETHER | SET k 1 | ADD k ; 5 | GET k | SET k a | ADD k ; 1 | GET k",
+        { "MULTI", "[]" },
+        { "MULTI | SET k 1 | INCRBY k ; 5 | GET k | SET k a | INCRBY k ; 1 | GET k",
           "[OK 6 \"6\" OK !NOT_A_NUMBER \"a\"]" },
-        { "TOGETHER k 3 ; 1 | SET k b | GET_MANY k l | EXPIRY k", "[OK [\"b\" null] -1]" },
-        { "TOGETHER k 3 ; 1 | SET k c", "null-array" },
+        { "MULTI k 3 ; 1 | SET k b | MGET k l | TTL k", "[OK [\"b\" null] -1]" },
+        { "MULTI k 3 ; 1 | SET k c", "null-array" },
         { "GET k", "\"b\"" },
-        { "TOGETHER k 4 l 0 ; 2 | GET k", "[\"b\"]" },
-        { "TOGETHER k 4 l 1 ; 2 | GET k", "null-array" },
-        { "TOGETHER k 4 ; 1 | GET_VERSION k | KEYS", "[[\"b\" 4 -1] 1]" },
+        { "MULTI k 4 l 0 ; 2 | GET k", "[\"b\"]" },
+        { "MULTI k 4 l 1 ; 2 | GET k", "null-array" },
+        { "MULTI k 4 ; 1 | GET_VERSION k | DBSIZE", "[[\"b\" 4 -1] 1]" },
         { "EXPIRE k ; 5 AT_FROM_NOW", "1" },
         { "@1005", NULL },
-        { "TOGETHER k 5 ; 1 | KEYS", "null-array" },
-        { "TOGETHER k 0 ; 1 | EXISTS k", "[0]" },
+        { "MULTI k 5 ; 1 | DBSIZE", "null-array" },
+        { "MULTI k 0 ; 1 | EXISTS k", "[0]" },
     } },
     { "looking for keys", {
         { "SCAN ; 0 10", "[\"0\" []]" },
-        { "FIND *", "[]" },
-        { "RANDOM ; 5", "null" },
-        { "SET_MANY b 1 a 2", "OK" },
+        { "KEYS *", "[]" },
+        { "RANDOMKEY ; 5", "null" },
+        { "MSET b 1 a 2", "OK" },
         { "SCAN a ; 0 10", "[\"0\" [\"a\"]]" },
         { "SCAN * ; 0 10 NO_STRINGS", "[\"0\" []]" },
-        { "FIND b", "[\"b\"]" },
-        { "DELETE a", "1" },
-        { "RANDOM ; 5", "\"b\"" },
-        { "KEYS", "1" },
+        { "KEYS b", "[\"b\"]" },
+        { "DEL a", "1" },
+        { "RANDOMKEY ; 5", "\"b\"" },
+        { "DBSIZE", "1" },
     } },
     { "memory", {
-        { "MEMORY k", "null" },
+        { "MEMORY_USAGE k", "null" },
         { "SET k 12345", "OK" },
-        { "MEMORY k", "30" },
+        { "MEMORY_USAGE k", "30" },
     } },
     { "the value limit", {
-        { "SET_RANGE k x ; 99", "100" },
+        { "SETRANGE k x ; 99", "100" },
         { "APPEND k x", "!TOO_LONG" },
-        { "SET_RANGE k x ; 100", "!TOO_LONG" },
-        { "SET_RANGE k x ; 9223372036854775807", "!TOO_LONG" },
-        { "SET_RANGE x xx ; 99", "!TOO_LONG" },
+        { "SETRANGE k x ; 100", "!TOO_LONG" },
+        { "SETRANGE k x ; 9223372036854775807", "!TOO_LONG" },
+        { "SETRANGE x xx ; 99", "!TOO_LONG" },
         { "EXISTS x", "0" },
-        { "VERSION k", "[1]" },
+        { "WATCH k", "[1]" },
     } },
 };
 /* clang-format on */
@@ -591,23 +591,23 @@ static const struct {
 static void check_step(struct kv *kv, const char *name, const struct step *step)
 {
     uint8_t bytes[CALL_TEXT_SIZE_MAX];
-    struct kv_call call;
+    struct kv_op op;
     struct told told = { 0 };
     struct kv_listener listener = told_listener(&told);
 
-    if (step->call[0] == '@') {
-        kv_begin(kv, strtoull(step->call + 1, NULL, 10));
+    if (step->op[0] == '@') {
+        kv_begin(kv, strtoull(step->op + 1, NULL, 10));
         return;
     }
-    size_t size = call_from_text(step->call, bytes);
-    if (!kv_call_decode(bytes, size, &call))
-        ck_abort_msg("%s: '%s' is no proper call", name, step->call);
-    if (kv_call_changes(&call))
-        kv_call(kv, &call, &listener);
+    size_t size = call_from_text(step->op, bytes);
+    if (!kv_op_decode(bytes, size, &op))
+        ck_abort_msg("%s: '%s' is no proper call", name, step->op);
+    if (kv_op_is_write(&op))
+        kv_op_apply(kv, &op, &listener);
     else
-        kv_ask(kv, &call, 0, &listener);
+        kv_ask(kv, &op, 0, &listener);
     if (strcmp(told.text, step->answer) != 0 || told.depth != 0)
-        ck_abort_msg("%s: '%s' is answered by %s", name, step->call, told.text);
+        ck_abort_msg("%s: '%s' is answered by %s", name, step->op, told.text);
 }
 
 START_TEST(calls_are_answered_as_redis_does)
@@ -616,7 +616,7 @@ START_TEST(calls_are_answered_as_redis_does)
     struct kv_allocator allocator = counting_allocator(&counting);
     struct kv *kv = kv_new(&allocator, hash_key);
     kv_begin(kv, 1000);
-    for (const struct step *step = cases[_i].steps; step->call != NULL; step++)
+    for (const struct step *step = cases[_i].steps; step->op != NULL; step++)
         check_step(kv, cases[_i].name, step);
     struct kv_stats stats;
     kv_stats(kv, &stats);
@@ -627,23 +627,23 @@ START_TEST(calls_are_answered_as_redis_does)
 END_TEST
 
 static const struct {
-    const char *call;
+    const char *op;
     bool meets;
 } ended[] = {
     { "GET ends", true },
     { "GET stays", false },
     { "GET later", false },
     { "GET none", false },
-    { "GET_MANY stays later none", false },
-    { "GET_MANY stays ends", true },
+    { "MGET stays later none", false },
+    { "MGET stays ends", true },
     { "EXISTS later ends", true },
-    { "FIND_BIT ends %01 ; 0 -1", true },
-    { "COMMON stays ends", true },
-    { "SAY ends", false },
-    { "KEYS", false },
-    { "TOGETHER ends 1 ; 1 | GET stays", true },
-    { "TOGETHER stays 3 ; 1 | GET later", false },
-    { "TOGETHER | GET stays | GET ends", true },
+    { "BITPOS ends %01 ; 0 -1", true },
+    { "LCS stays ends", true },
+    { "LITERAL ends", false },
+    { "DBSIZE", false },
+    { "MULTI ends 1 ; 1 | GET stays", true },
+    { "MULTI stays 3 ; 1 | GET later", false },
+    { "MULTI | GET stays | GET ends", true },
 };
 
 START_TEST(a_key_whose_time_is_over_is_met_by_all_that_name_it)
@@ -652,18 +652,18 @@ START_TEST(a_key_whose_time_is_over_is_met_by_all_that_name_it)
     struct counting counting = { 0 };
     struct kv_allocator allocator = counting_allocator(&counting);
     struct kv *kv = kv_new(&allocator, hash_key);
-    struct kv_call call;
+    struct kv_op op;
 
     kv_begin(kv, 1000);
     check_step(kv, "a key that ends", &(struct step){ "SET ends v ; 100 AT_FROM_NOW", "OK" });
     check_step(kv, "one that ends later", &(struct step){ "SET later v ; 101 AT_FROM_NOW", "OK" });
     check_step(kv, "one that never does", &(struct step){ "SET stays v", "OK" });
-    size_t size = call_from_text(ended[_i].call, bytes);
-    ck_assert(kv_call_decode(bytes, size, &call));
-    ck_assert(!kv_call_meets_ended(kv, &call, 1099));
-    ck_assert_msg(kv_call_meets_ended(kv, &call, 1100) == ended[_i].meets, "%s", ended[_i].call);
+    size_t size = call_from_text(ended[_i].op, bytes);
+    ck_assert(kv_op_decode(bytes, size, &op));
+    ck_assert(!kv_op_hits_expired_key(kv, &op, 1099));
+    ck_assert_msg(kv_op_hits_expired_key(kv, &op, 1100) == ended[_i].meets, "%s", ended[_i].op);
     kv_begin(kv, 1100);
-    ck_assert(!kv_call_meets_ended(kv, &call, 1100)); /* there it is none any more */
+    ck_assert(!kv_op_hits_expired_key(kv, &op, 1100)); /* there it is none any more */
     kv_free(kv);
 }
 END_TEST
@@ -682,8 +682,8 @@ START_TEST(the_layout_is_the_documented_one)
     };
     /* clang-format on */
     uint8_t bytes[CALL_TEXT_SIZE_MAX];
-    size_t size = call_from_text(
-        "SET_VERSION key value! ; 72623859790382856 1230066625199609624 AT_FROM_NOW", bytes);
+    size_t size =
+        call_from_text("CAS key value! ; 72623859790382856 1230066625199609624 AT_FROM_NOW", bytes);
     ck_assert_uint_eq(size, sizeof(expected));
     ck_assert_mem_eq(bytes, expected, sizeof(expected));
 }
@@ -691,12 +691,12 @@ END_TEST
 
 static const char *const improper[] = {
     "16 GET k",
-    "SWAP ; 0 16",
-    "SWAP ; -1 0",
+    "SWAPDB ; 0 16",
+    "SWAPDB ; -1 0",
     "MOVE k k ; 16",
     "COPY k l ; 1",
     "COPY k l ; 16 TO_GIVEN",
-    "CLEAR ; 2",
+    "FLUSHDB ; 2",
     "SET k",
     "SET k v w",
     "SET k v ; 1",
@@ -705,36 +705,36 @@ static const char *const improper[] = {
     "SET k v ; 1 AT_UNIX KEEP_EXPIRY",
     "SET k v ; IF_ABSENT IF_PRESENT",
     "SET k v ; IF_LATER",
-    "SET_MANY k v l",
-    "DELETE k l ; WITH_OLD",
-    "DELETE k ; 1",
-    "SET_RANGE k v ; -1",
+    "MSET k v l",
+    "DEL k l ; WITH_OLD",
+    "DEL k ; 1",
+    "SETRANGE k v ; -1",
     "EXPIRE k",
     "EXPIRE k ; AT_NEVER",
     "EXPIRE k ; 5 AT_UNIX IF_ABSENT IF_LATER",
     "EXPIRE k ; 5 AT_UNIX IF_EARLIER IF_LATER",
-    "GET_EXPIRE k",
-    "GET_EXPIRE k ; 1 AT_NEVER",
-    "SET_VERSION k v ; 0 -1",
+    "GETEX k",
+    "GETEX k ; 1 AT_NEVER",
+    "CAS k v ; 0 -1",
     "SET_UNIX_TIME k ; 5",
     "GET",
     "GET k l",
-    "KEYS k",
-    "SET_BIT k ; 1 2",
-    "SET_BIT k ; -1 1",
-    "GET_BIT k ; -1",
-    "FIND_BIT k %02 ; 0 -1",
-    "FIND_BIT k '' ; 0 -1",
-    "FIND_BIT k %00%00 ; 0 -1",
-    "TOGETHER ; 1",
-    "TOGETHER k 1 ; 2",
-    "TOGETHER k 1 ; 9223372036854775807",
-    "TOGETHER k 1 ; -1",
-    "TOGETHER k 1",
-    "TOGETHER | GET",
-    "TOGETHER | TOGETHER",
-    "TOGETHER k 1 l 2 ; 1 | GET k",
-    "SAY k ; AS_WORD AS_ERROR",
+    "DBSIZE k",
+    "SETBIT k ; 1 2",
+    "SETBIT k ; -1 1",
+    "GETBIT k ; -1",
+    "BITPOS k %02 ; 0 -1",
+    "BITPOS k '' ; 0 -1",
+    "BITPOS k %00%00 ; 0 -1",
+    "MULTI ; 1",
+    "MULTI k 1 ; 2",
+    "MULTI k 1 ; 9223372036854775807",
+    "MULTI k 1 ; -1",
+    "MULTI k 1",
+    "MULTI | GET",
+    "MULTI | MULTI",
+    "MULTI k 1 l 2 ; 1 | GET k",
+    "LITERAL k ; AS_WORD AS_ERROR",
     "PUBLISH k",
     "PUBLISH k v ; 2",
 };
@@ -752,8 +752,8 @@ static void on_message(void *context, const struct kv_message *message)
 START_TEST(what_is_published_is_told_when_it_is_applied)
 {
     static const char *const calls[] = { "PUBLISH c 1", "PUBLISH c '' ; 1",
-                                         "TOGETHER | PUBLISH d 2 | SET k v | PUBLISH c 3",
-                                         "TOGETHER k 7 ; 1 | PUBLISH c never" };
+                                         "MULTI | PUBLISH d 2 | SET k v | PUBLISH c 3",
+                                         "MULTI k 7 ; 1 | PUBLISH c never" };
     struct counting counting = { 0 };
     struct kv_allocator allocator = counting_allocator(&counting);
     uint8_t bytes[CALL_TEXT_SIZE_MAX];
@@ -761,22 +761,22 @@ START_TEST(what_is_published_is_told_when_it_is_applied)
     const struct kv_observer observer = { .on_message = on_message, .context = text };
     struct kv *kv = kv_new(&allocator, hash_key);
     struct kv_draft *draft = kv_draft_new(&allocator, hash_key);
-    struct kv_call call;
+    struct kv_op op;
 
     kv_begin(kv, 1);
     kv_observe(kv, &observer);
     for (size_t i = 0; i < sizeof calls / sizeof calls[0]; i++) {
-        ck_assert(kv_call_decode(bytes, call_from_text(calls[i], bytes), &call));
-        ck_assert(kv_call_changes(&call)); /* or it would not enter the log */
-        kv_call(kv, &call, NULL);
+        ck_assert(kv_op_decode(bytes, call_from_text(calls[i], bytes), &op));
+        ck_assert(kv_op_is_write(&op)); /* or it would not enter the log */
+        kv_op_apply(kv, &op, NULL);
     }
     ck_assert_str_eq(text, "c 1,sharded c ,d 2,c 3,");
     kv_draft_begin(draft, kv, 1);
-    ck_assert(kv_call_decode(bytes, call_from_text("PUBLISH c draft", bytes), &call));
-    kv_draft_call(draft, &call, NULL);
+    ck_assert(kv_op_decode(bytes, call_from_text("PUBLISH c draft", bytes), &op));
+    kv_draft_apply(draft, &op, NULL);
     kv_draft_end(draft);
     kv_observe(kv, NULL);
-    kv_call(kv, &call, NULL);
+    kv_op_apply(kv, &op, NULL);
     ck_assert_str_eq(text, "c 1,sharded c ,d 2,c 3,");
     kv_draft_free(draft);
     kv_free(kv);
@@ -786,26 +786,26 @@ END_TEST
 START_TEST(what_an_opcode_may_not_have_is_no_call)
 {
     uint8_t bytes[CALL_TEXT_SIZE_MAX];
-    struct kv_call call = { .count = 12345 };
+    struct kv_op op = { .count = 12345 };
     size_t size = call_from_text(improper[_i], bytes);
-    ck_assert_msg(!kv_call_decode(bytes, size, &call), "%s", improper[_i]);
-    ck_assert_uint_eq(call.count, 12345);
+    ck_assert_msg(!kv_op_decode(bytes, size, &op), "%s", improper[_i]);
+    ck_assert_uint_eq(op.count, 12345);
 }
 END_TEST
 
 START_TEST(sizes_that_do_not_add_up_are_no_call)
 {
     uint8_t bytes[CALL_TEXT_SIZE_MAX];
-    struct kv_call call;
+    struct kv_op op;
     size_t size = call_from_text("SET key value", bytes);
     for (size_t cut = 0; cut < size; cut++)
-        ck_assert_msg(!kv_call_decode(bytes, cut, &call), "cut to %zu", cut);
-    ck_assert(kv_call_decode(bytes, size, &call));
+        ck_assert_msg(!kv_op_decode(bytes, cut, &op), "cut to %zu", cut);
+    ck_assert(kv_op_decode(bytes, size, &op));
     for (size_t more = 1; more < 10; more++)
-        ck_assert_msg(!kv_call_decode(bytes, size + more, &call), "%zu more", more);
-    for (size_t i = KV_CALL_HEADER_SIZE; i < KV_CALL_HEADER_SIZE + 4; i++) {
+        ck_assert_msg(!kv_op_decode(bytes, size + more, &op), "%zu more", more);
+    for (size_t i = KV_OP_HEADER_SIZE; i < KV_OP_HEADER_SIZE + 4; i++) {
         bytes[i] ^= 0xff;
-        ck_assert_msg(!kv_call_decode(bytes, size, &call), "byte %zu", i);
+        ck_assert_msg(!kv_op_decode(bytes, size, &op), "byte %zu", i);
         bytes[i] ^= 0xff;
     }
 }
@@ -815,13 +815,13 @@ START_TEST(a_key_is_as_long_as_keys_may_be)
 {
     static uint8_t bytes[CALL_TEXT_SIZE_MAX + KV_KEY_SIZE_MAX], key[KV_KEY_SIZE_MAX + 1];
     struct kv_argument argument = { key, KV_KEY_SIZE_MAX };
-    struct kv_call call = { .opcode = KV_CALL_GET, .count = 1 };
-    kv_call_encode(&call, bytes);
-    size_t size = KV_CALL_HEADER_SIZE + kv_argument_encode(&argument, bytes + KV_CALL_HEADER_SIZE);
-    ck_assert(kv_call_decode(bytes, size, &call));
+    struct kv_op op = { .opcode = KV_OP_GET, .count = 1 };
+    kv_op_encode(&op, bytes);
+    size_t size = KV_OP_HEADER_SIZE + kv_argument_encode(&argument, bytes + KV_OP_HEADER_SIZE);
+    ck_assert(kv_op_decode(bytes, size, &op));
     argument.size++;
-    size = KV_CALL_HEADER_SIZE + kv_argument_encode(&argument, bytes + KV_CALL_HEADER_SIZE);
-    ck_assert(!kv_call_decode(bytes, size, &call));
+    size = KV_OP_HEADER_SIZE + kv_argument_encode(&argument, bytes + KV_OP_HEADER_SIZE);
+    ck_assert(!kv_op_decode(bytes, size, &op));
 }
 END_TEST
 
@@ -832,43 +832,39 @@ static void count_breath(void *context)
 
 START_TEST(only_its_size_limits_the_arguments_of_a_call)
 {
-    enum { KEYS = 2 * KV_CALL_ARGUMENTS_MAX, SIZE = KV_CALL_HEADER_SIZE + 4 * KEYS };
+    enum { KEYS = 2 * KV_OP_ARGUMENTS_MAX, SIZE = KV_OP_HEADER_SIZE + 4 * KEYS };
     static uint8_t bytes[4 + SIZE];
-    struct kv_call call = { .opcode = KV_CALL_TOGETHER, .count = 1, .arguments = bytes };
+    struct kv_op op = { .opcode = KV_OP_MULTI, .count = 1, .arguments = bytes };
 
     bytes_store(bytes, 4, SIZE);
-    kv_call_encode(&(struct kv_call){ .opcode = KV_CALL_DELETE, .count = KEYS }, bytes + 4);
-    call.arguments_size = sizeof bytes; /* the keys are empty */
+    kv_op_encode(&(struct kv_op){ .opcode = KV_OP_DEL, .count = KEYS }, bytes + 4);
+    op.arguments_size = sizeof bytes; /* the keys are empty */
     int breaths = 0;
-    ck_assert(kv_call_check(&call, &(struct kv_breath){ count_breath, &breaths }));
+    ck_assert(kv_op_check(&op, &(struct kv_breath){ count_breath, &breaths }));
     ck_assert_int_ge(breaths, SIZE / KV_BREATH_BYTES);
-    ck_assert_uint_eq(kv_call_words(&call), 1 + KEYS);
+    ck_assert_uint_eq(kv_op_argument_count(&op), 1 + KEYS);
 
     for (uint32_t more = 0; more < 2; more++) {
-        call = (struct kv_call){ .opcode = KV_CALL_SAY };
-        kv_call_add(&call, bytes, KV_CALL_SIZE_MAX - KV_CALL_HEADER_SIZE - 4 + more); /* not read */
-        ck_assert(kv_call_is_proper(&call) == (more == 0));
+        op = (struct kv_op){ .opcode = KV_OP_LITERAL };
+        kv_op_add(&op, bytes, KV_OP_SIZE_MAX - KV_OP_HEADER_SIZE - 4 + more); /* not read */
+        ck_assert(kv_op_is_valid(&op) == (more == 0));
     }
 }
 END_TEST
 
 static const struct {
-    const char *call, *key;
+    const char *op, *key;
     uint32_t database;
 } first_keys[] = {
-    { "SET key value", "key", 0 },
-    { "3 GET_MANY a b", "a", 3 },
-    { "SCAN key", "", 0 },
-    { "KEYS", "", 0 },
-    { "TOGETHER k 1 ; 1 | GET l", "", 0 },
-    { "GET ''", "", 0 },
+    { "SET key value", "key", 0 }, { "3 GET_MANY a b", "a", 3 },       { "SCAN key", "", 0 },
+    { "DBSIZE", "", 0 },           { "MULTI k 1 ; 1 | GET l", "", 0 }, { "GET ''", "", 0 },
 };
 
 START_TEST(the_first_key_is_known_without_decoding)
 {
     uint8_t bytes[CALL_TEXT_SIZE_MAX];
-    (void)call_from_text(first_keys[_i].call, bytes);
-    struct kv_key key = kv_call_key(bytes);
+    (void)call_from_text(first_keys[_i].op, bytes);
+    struct kv_key key = kv_op_key(bytes);
     ck_assert_uint_eq(key.size, strlen(first_keys[_i].key));
     ck_assert(memcmp(key.bytes, first_keys[_i].key, key.size) == 0);
     ck_assert_uint_eq(key.database, first_keys[_i].database);

@@ -10,7 +10,7 @@
 
 #define NAME(opcode) \
     { \
-#opcode, KV_CALL_##opcode \
+#opcode, KV_OP_##opcode \
     }
 #define OPTION(option) \
     { \
@@ -21,25 +21,44 @@ static const struct {
     const char *name;
     uint32_t opcode;
 } opcodes[] = {
-    NAME(SET),         NAME(SET_MANY),    NAME(DELETE),      NAME(APPEND),
-    NAME(SET_RANGE),   NAME(ADD),         NAME(ADD_DECIMAL), NAME(EXPIRE),
-    NAME(PERSIST),     NAME(GET_EXPIRE),  NAME(RENAME),      NAME(COPY),
-    NAME(SET_BIT),     NAME(CLEAR),       NAME(SET_VERSION), NAME(SET_UNIX_TIME),
-    NAME(TOGETHER),    NAME(GET),         NAME(GET_MANY),    NAME(LENGTH),
-    NAME(GET_RANGE),   NAME(EXISTS),      NAME(EXPIRY),      NAME(TYPE),
-    NAME(GET_BIT),     NAME(COUNT_BITS),  NAME(FIND_BIT),    NAME(KEYS),
-    NAME(RANDOM),      NAME(SCAN),        NAME(FIND),        NAME(VERSION),
-    NAME(GET_VERSION), NAME(MEMORY),      NAME(SAY),         NAME(COMBINE_BITS),
-    NAME(COMMON),      NAME(ENCODING),    NAME(MOVE),        NAME(SWAP),
-    NAME(HSET),        NAME(HDEL),        NAME(HINCRBY),     NAME(HINCRBYFLOAT),
-    NAME(SADD),        NAME(SREM),        NAME(SPOP),        NAME(SMOVE),
-    NAME(SSTORE),      NAME(HGET),        NAME(HMGET),       NAME(HGETALL),
-    NAME(HLEN),        NAME(HSTRLEN),     NAME(HEXISTS),     NAME(HRANDFIELD),
-    NAME(HSCAN),       NAME(SISMEMBER),   NAME(SMISMEMBER),  NAME(SMEMBERS),
-    NAME(SCARD),       NAME(SRANDMEMBER), NAME(SSCAN),       NAME(SCOMBINE),
-    NAME(SINTERCARD),  NAME(PUBLISH),     NAME(LPUSH),       NAME(LMPOP),
-    NAME(LMOVE),       NAME(ZADD),        NAME(ZMPOP),       NAME(ZINTERCARD),
-    NAME(LTRIM),       NAME(ZREMRANGE),   NAME(ZRANGESTORE), NAME(ZSTORE),
+    NAME(SET),         NAME(MSET),
+    NAME(DEL),         NAME(APPEND),
+    NAME(SETRANGE),    NAME(INCRBY),
+    NAME(INCRBYFLOAT), NAME(EXPIRE),
+    NAME(PERSIST),     NAME(GETEX),
+    NAME(RENAME),      NAME(COPY),
+    NAME(SETBIT),      NAME(FLUSHDB),
+    NAME(CAS),         NAME(SET_UNIX_TIME),
+    NAME(MULTI),       NAME(GET),
+    NAME(MGET),        NAME(STRLEN),
+    NAME(GETRANGE),    NAME(EXISTS),
+    NAME(TTL),         NAME(TYPE),
+    NAME(GETBIT),      NAME(BITCOUNT),
+    NAME(BITPOS),      NAME(DBSIZE),
+    NAME(RANDOMKEY),   NAME(SCAN),
+    NAME(KEYS),        NAME(WATCH),
+    NAME(GET_VERSION), NAME(MEMORY_USAGE),
+    NAME(LITERAL),     NAME(BITOP),
+    NAME(LCS),         NAME(OBJECT_ENCODING),
+    NAME(MOVE),        NAME(SWAPDB),
+    NAME(HSET),        NAME(HDEL),
+    NAME(HINCRBY),     NAME(HINCRBYFLOAT),
+    NAME(SADD),        NAME(SREM),
+    NAME(SPOP),        NAME(SMOVE),
+    NAME(SSTORE),      NAME(HGET),
+    NAME(HMGET),       NAME(HGETALL),
+    NAME(HLEN),        NAME(HSTRLEN),
+    NAME(HEXISTS),     NAME(HRANDFIELD),
+    NAME(HSCAN),       NAME(SISMEMBER),
+    NAME(SMISMEMBER),  NAME(SMEMBERS),
+    NAME(SCARD),       NAME(SRANDMEMBER),
+    NAME(SSCAN),       NAME(SCOMBINE),
+    NAME(SINTERCARD),  NAME(PUBLISH),
+    NAME(LPUSH),       NAME(LMPOP),
+    NAME(LMOVE),       NAME(ZADD),
+    NAME(ZMPOP),       NAME(ZINTERCARD),
+    NAME(LTRIM),       NAME(ZREMRANGE),
+    NAME(ZRANGESTORE), NAME(ZSTORE),
 };
 
 static const struct {
@@ -105,35 +124,34 @@ static struct kv_argument unquoted(char *word)
 }
 
 /* One call, without those within it: up to `end`. Returns its size. */
-static size_t simple_from_text(const char *text, const char *end, struct kv_call *call,
-                               uint8_t *bytes)
+static size_t simple_from_text(const char *text, const char *end, struct kv_op *op, uint8_t *bytes)
 {
     char word[CALL_TEXT_SIZE_MAX];
-    size_t size = KV_CALL_HEADER_SIZE;
+    size_t size = KV_OP_HEADER_SIZE;
     int number = 0;
 
     ck_assert(next_word(&text, end, word));
     uint32_t database = (uint32_t)strtoul(word, NULL, 10);
     if (word[0] >= '0' && word[0] <= '9')
         ck_assert(next_word(&text, end, word));
-    *call = (struct kv_call){ .opcode = (enum kv_opcode)opcode_of(word),
-                              .database = database,
-                              .value_max = CALL_TEXT_VALUE_MAX };
+    *op = (struct kv_op){ .opcode = (enum kv_opcode)opcode_of(word),
+                          .database = database,
+                          .value_max = CALL_TEXT_VALUE_MAX };
     while (next_word(&text, end, word) && strcmp(word, ";") != 0) {
         struct kv_argument argument = unquoted(word);
         uint8_t version[8];
-        if (call->opcode == KV_CALL_TOGETHER && call->count % 2 == 1) {
+        if (op->opcode == KV_OP_MULTI && op->count % 2 == 1) {
             bytes_store(version, 8, strtoull(word, NULL, 10));
             argument = (struct kv_argument){ version, 8 };
         }
         size += kv_argument_encode(&argument, bytes + size);
-        call->count++;
+        op->count++;
     }
     while (next_word(&text, end, word)) {
         if (word[0] == '-' || (word[0] >= '0' && word[0] <= '9'))
-            call->numbers[number++] = strtoll(word, NULL, 10);
+            op->numbers[number++] = strtoll(word, NULL, 10);
         else
-            call->options |= option_of(word);
+            op->options |= option_of(word);
     }
     return size;
 }
@@ -146,9 +164,9 @@ static const char *end_of(const char *text)
 
 size_t call_from_text(const char *text, uint8_t bytes[CALL_TEXT_SIZE_MAX])
 {
-    struct kv_call call, inner;
+    struct kv_op op, inner;
     const char *end = end_of(text);
-    size_t size = simple_from_text(text, end, &call, bytes);
+    size_t size = simple_from_text(text, end, &op, bytes);
 
     while (*end == '|') {
         uint8_t inner_bytes[CALL_TEXT_SIZE_MAX];
@@ -156,11 +174,11 @@ size_t call_from_text(const char *text, uint8_t bytes[CALL_TEXT_SIZE_MAX])
         end = end_of(text);
         struct kv_argument argument = { inner_bytes, 0 };
         argument.size = (uint32_t)simple_from_text(text, end, &inner, inner_bytes);
-        kv_call_encode(&inner, inner_bytes);
+        kv_op_encode(&inner, inner_bytes);
         size += kv_argument_encode(&argument, bytes + size);
-        call.count++;
+        op.count++;
     }
-    kv_call_encode(&call, bytes);
+    kv_op_encode(&op, bytes);
     return size;
 }
 

@@ -27,8 +27,8 @@ static void set(struct kv *kv, uint32_t i)
     static uint8_t value[3000];
     char key[16];
     struct kv_result result;
-    struct kv_command command = {
-        .type = KV_SET,
+    struct kv_record command = {
+        .type = KV_RECORD_SET,
         .key = (const uint8_t *)key,
         .key_size = (uint16_t)snprintf(key, sizeof(key), "%u", i),
         .value = value,
@@ -53,10 +53,10 @@ static void hear(void *context, const struct kv_answer *answer)
 static void clear(struct kv *kv)
 {
     int answers = 0;
-    const struct kv_call call = { .opcode = KV_CALL_CLEAR };
+    const struct kv_op op = { .opcode = KV_OP_FLUSHDB };
     const struct kv_listener listener = { .tell = hear, .context = &answers };
-    ck_assert(kv_call_is_proper(&call));
-    kv_call(kv, &call, &listener);
+    ck_assert(kv_op_is_valid(&op));
+    kv_op_apply(kv, &op, &listener);
     ck_assert_int_eq(answers, 1);
 }
 
@@ -103,7 +103,7 @@ START_TEST(what_is_left_is_an_empty_store)
     for (uint32_t i = 0; i < counts[_i]; i++) {
         char key[16];
         struct kv_result result;
-        struct kv_command command = { .type = KV_DELETE, .key = (const uint8_t *)key };
+        struct kv_record command = { .type = KV_RECORD_DELETE, .key = (const uint8_t *)key };
         command.key_size = (uint16_t)snprintf(key, sizeof(key), "%u", i);
         kv_apply_for(other, &command, &result);
         ck_assert_int_eq(result.status, KV_OK);
@@ -259,10 +259,10 @@ END_TEST
 
 /* -- One entry that clears again and again ----------------------------------------------------- */
 
-static size_t add(uint8_t *bytes, const struct kv_call *call)
+static size_t add(uint8_t *bytes, const struct kv_op *op)
 {
-    const struct kv_argument inner = { bytes + kv_argument_size(0), (uint32_t)kv_call_size(call) };
-    kv_call_encode(call, bytes + kv_argument_size(0));
+    const struct kv_argument inner = { bytes + kv_argument_size(0), (uint32_t)kv_op_size(op) };
+    kv_op_encode(op, bytes + kv_argument_size(0));
     return kv_argument_encode(&inner, bytes);
 }
 
@@ -271,11 +271,11 @@ START_TEST(tables_that_are_given_back_later_are_counted)
 {
     enum { MANY = 1025, TIMES = 10 };
     static uint8_t pairs[MANY * 16], bytes[TIMES * (sizeof(pairs) + 200)];
-    const struct kv_call end = { .opcode = KV_CALL_CLEAR };
-    struct kv_call keys = { .opcode = KV_CALL_SET_MANY,
-                            .value_max = KV_VALUE_SIZE_MAX,
-                            .arguments = pairs };
-    struct kv_call all = { .opcode = KV_CALL_TOGETHER, .arguments = bytes };
+    const struct kv_op end = { .opcode = KV_OP_FLUSHDB };
+    struct kv_op keys = { .opcode = KV_OP_MSET,
+                          .value_max = KV_VALUE_SIZE_MAX,
+                          .arguments = pairs };
+    struct kv_op all = { .opcode = KV_OP_MULTI, .arguments = bytes };
     struct counting counting = { .fill = 0xa5 };
     struct kv *kv = open_kv(&counting);
     struct kv_cost cost;
@@ -294,12 +294,12 @@ START_TEST(tables_that_are_given_back_later_are_counted)
         all.arguments_size += add(bytes + all.arguments_size, &end);
         all.count += 2;
     }
-    ck_assert(kv_call_is_proper(&all));
-    kv_call_cost(kv, &end, NULL, &cost);
+    ck_assert(kv_op_is_valid(&all));
+    kv_op_cost(kv, &end, NULL, &cost);
     ck_assert_uint_eq(cost.grown, 0); /* or a full store could not be cleared */
-    kv_call_cost(kv, &all, NULL, &cost);
+    kv_op_cost(kv, &all, NULL, &cost);
     const uint64_t before = counting.bytes;
-    kv_call(kv, &all, NULL);
+    kv_op_apply(kv, &all, NULL);
     ck_assert_uint_gt(counting.bytes - before, TIMES * 500000);
     ck_assert_uint_le(counting.bytes - before, cost.grown);
     free_all_cleared(kv, &counting);

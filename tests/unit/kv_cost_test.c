@@ -9,11 +9,11 @@
 static struct kv_cost run_after(const struct said *first, const struct said *said)
 {
     struct kv_cost cost = { 0 };
-    struct kv_call call;
+    struct kv_op op;
 
     if (first != NULL) {
-        call = make(first);
-        kv_call_cost(kv, &call, NULL, &cost);
+        op = make(first);
+        kv_op_cost(kv, &op, NULL, &cost);
     }
     const struct kv_in_flight pending = {
         .longest = cost.longest,
@@ -23,8 +23,8 @@ static struct kv_cost run_after(const struct said *first, const struct said *sai
         .added = cost.added,
         .collection = cost.collection,
     };
-    call = make(said);
-    kv_call_cost(kv, &call, &pending, &cost);
+    op = make(said);
+    kv_op_cost(kv, &op, &pending, &cost);
     if (first != NULL)
         (void)run(first);
     const struct heard heard = run(said);
@@ -73,7 +73,7 @@ START_TEST(a_long_string_is_no_element)
         check_little(NULL, &by_chance[i]);
     check_little(set, SAID(LPOP, "l", { 0, 100 }, KV_TO_GIVEN));
     check_little(set, SAID(HMGET, "h m1 m2"));
-    check_little(SAID(LPUSH, "l *1000000"), SAID(GET_MANY, "a b"));
+    check_little(SAID(LPUSH, "l *1000000"), SAID(MGET, "a b"));
 }
 END_TEST
 
@@ -186,15 +186,15 @@ START_TEST(a_copy_is_charged_for_what_comes_to_its_key)
     struct kv_cost before, cost;
 
     RUN(SADD, "s {20000 m%");
-    struct kv_call call = make(first);
-    kv_call_cost(kv, &call, NULL, &before);
-    call = make(&copying[_i % LENGTH_OF(copying)]);
-    kv_call_cost(kv, &call,
-                 &(struct kv_in_flight){ .added = before.added, .collection = before.collection },
-                 &cost);
+    struct kv_op op = make(first);
+    kv_op_cost(kv, &op, NULL, &before);
+    op = make(&copying[_i % LENGTH_OF(copying)]);
+    kv_op_cost(kv, &op,
+               &(struct kv_in_flight){ .added = before.added, .collection = before.collection },
+               &cost);
     (void)run(first);
-    call = make(&copying[_i % LENGTH_OF(copying)]);
-    kv_call_cost(kv, &call, NULL, &before);
+    op = make(&copying[_i % LENGTH_OF(copying)]);
+    kv_op_cost(kv, &op, NULL, &before);
     const uint64_t bytes = counting.bytes_max = counting.bytes;
     ck_assert_int_eq(run(&copying[_i % LENGTH_OF(copying)]).first.number, MEMBERS);
     ck_assert_uint_le(counting.bytes_max - bytes, cost.grown);
@@ -213,10 +213,10 @@ END_TEST
 
 static struct kv_cost exact_cost(const struct said *said)
 {
-    const struct kv_call call = make(said);
+    const struct kv_op op = make(said);
     struct kv_cost cost;
 
-    kv_call_cost(kv, &call, &(struct kv_in_flight){ .is_exact = true }, &cost);
+    kv_op_cost(kv, &op, &(struct kv_in_flight){ .is_exact = true }, &cost);
     return cost;
 }
 
@@ -236,7 +236,7 @@ END_TEST
 
 START_TEST(bit_fields_change_in_place)
 {
-    const struct said *add = SAID(CHANGE_FIELDS, "b ^7 ^1000001 ^7", .options = KV_IN_PARTS);
+    const struct said *add = SAID(BITFIELD, "b ^7 ^1000001 ^7", .options = KV_IN_PARTS);
 
     RUN(SET_BIT, "b", { 8 * LONG_SIZE - 1, 0 });
     const uint64_t version = kv->store->last_version;
@@ -331,8 +331,8 @@ START_TEST(a_group_that_is_set_back_has_entries_to_give)
     const struct kv_in_flight pending = {
         .collection = exact_cost(SAID(XGROUP, "x g @0", { KV_GROUP_SET_ID })).collection
     };
-    const struct kv_call call = make(SAID(XREADGROUP, "x '' g me", { 5000 }));
-    kv_call_cost(kv, &call, &pending, &cost);
+    const struct kv_op op = make(SAID(XREADGROUP, "x '' g me", { 5000 }));
+    kv_op_cost(kv, &op, &pending, &cost);
     ck_assert_uint_ge(cost.pending, 5000 * KV_PENDING_BYTES);
 }
 END_TEST

@@ -35,42 +35,42 @@ static uint32_t any_database(struct world *world)
     return any(world, DATABASES) * 5;
 }
 
-static void give(struct world *world, const struct kv_call *call)
+static void give(struct world *world, const struct kv_op *op)
 {
-    ck_assert(kv_call_is_proper(call));
-    kv_call(world->saved, call, NULL);
-    kv_call(world->other, call, NULL);
+    ck_assert(kv_op_is_valid(op));
+    kv_op_apply(world->saved, op, NULL);
+    kv_op_apply(world->other, op, NULL);
 }
 
 static void set(struct world *world, uint32_t database, uint32_t key)
 {
     static const uint8_t value[2000];
     char name[16];
-    struct kv_call call = {
-        .opcode = KV_CALL_SET,
+    struct kv_op op = {
+        .opcode = KV_OP_SET,
         .database = database,
         .value_max = sizeof value,
         .options = any(world, 3) == 0 ? KV_AT_FROM_NOW : 0,
     };
 
-    if (call.options != 0)
-        call.numbers[0] = 1 + any(world, 2000);
-    kv_call_add(&call, (const uint8_t *)name, (uint32_t)snprintf(name, sizeof name, "%u", key));
-    kv_call_add(&call, value, any(world, 20) == 0 ? sizeof value : any(world, 50));
-    give(world, &call);
+    if (op.options != 0)
+        op.numbers[0] = 1 + any(world, 2000);
+    kv_op_add(&op, (const uint8_t *)name, (uint32_t)snprintf(name, sizeof name, "%u", key));
+    kv_op_add(&op, value, any(world, 20) == 0 ? sizeof value : any(world, 50));
+    give(world, &op);
 }
 
 static void take_away(struct world *world, enum kv_opcode opcode)
 {
     char name[16];
-    struct kv_call call = { .opcode = opcode, .database = any_database(world) };
+    struct kv_op op = { .opcode = opcode, .database = any_database(world) };
     const uint32_t size = (uint32_t)snprintf(name, sizeof name, "%u", any(world, KEYS));
 
-    call.numbers[0] = opcode == KV_CALL_MOVE ? any_database(world) : 0;
-    kv_call_add(&call, (const uint8_t *)name, size);
-    if (opcode == KV_CALL_MOVE)
-        kv_call_add(&call, (const uint8_t *)name, size);
-    give(world, &call);
+    op.numbers[0] = opcode == KV_OP_MOVE ? any_database(world) : 0;
+    kv_op_add(&op, (const uint8_t *)name, size);
+    if (opcode == KV_OP_MOVE)
+        kv_op_add(&op, (const uint8_t *)name, size);
+    give(world, &op);
 }
 
 static void do_something(struct world *world)
@@ -83,13 +83,13 @@ static void do_something(struct world *world)
             set(world, database, i);
         break;
     case 1:
-        give(world, &(struct kv_call){ .opcode = KV_CALL_SWAP,
-                                       .numbers = { database, any_database(world) } });
+        give(world, &(struct kv_op){ .opcode = KV_OP_SWAPDB,
+                                     .numbers = { database, any_database(world) } });
         break;
     case 2:
-        give(world, &(struct kv_call){ .opcode = KV_CALL_CLEAR,
-                                       .database = database,
-                                       .numbers = { any(world, 6) == 0 } });
+        give(world, &(struct kv_op){ .opcode = KV_OP_FLUSHDB,
+                                     .database = database,
+                                     .numbers = { any(world, 6) == 0 } });
         break;
     case 3:
         world->clock_ms += any(world, 300);
@@ -98,11 +98,11 @@ static void do_something(struct world *world)
         break;
     case 4:
         for (uint32_t i = from; i < KEYS && i < from + 100; i++)
-            take_away(world, KV_CALL_MOVE);
+            take_away(world, KV_OP_MOVE);
         break;
     case 5:
         for (uint32_t i = from; i < KEYS && i < from + 100; i++)
-            take_away(world, KV_CALL_DELETE);
+            take_away(world, KV_OP_DEL);
         break;
     default:
         for (uint32_t i = from; i < KEYS && i < from + 100; i++)
@@ -194,10 +194,10 @@ START_TEST(the_digest_tells_databases_apart)
         struct counting counting = { .fill = 0xa5 };
         const struct kv_allocator allocator = counting_allocator(&counting);
         struct kv *kv = kv_new(&allocator, hash_key);
-        struct kv_call call = { .opcode = KV_CALL_SET, .database = 3 + i, .value_max = 10 };
-        kv_call_add(&call, (const uint8_t *)"k", 1);
-        kv_call_add(&call, (const uint8_t *)"v", 1);
-        kv_call(kv, &call, NULL);
+        struct kv_op op = { .opcode = KV_OP_SET, .database = 3 + i, .value_max = 10 };
+        kv_op_add(&op, (const uint8_t *)"k", 1);
+        kv_op_add(&op, (const uint8_t *)"v", 1);
+        kv_op_apply(kv, &op, NULL);
         digests[i] = kv_digest(kv);
         kv_free(kv);
     }

@@ -15,14 +15,14 @@
 #define CALLS_MAX 12
 
 /* Two are never in a draft; and how many keys there are also depends on how many dead ones are still in memory. */
-static struct kv_call any_call(struct twin *twin)
+static struct kv_op any_call(struct twin *twin)
 {
     for (;;) {
-        struct kv_call call = twin_any_call(twin);
-        if (call.opcode != KV_CALL_TOGETHER && call.opcode != KV_CALL_SET_UNIX_TIME &&
-            call.opcode != KV_CALL_KEYS)
-            return call;
-        free((void *)(uintptr_t)call.arguments);
+        struct kv_op op = twin_any_call(twin);
+        if (op.opcode != KV_OP_MULTI && op.opcode != KV_OP_SET_UNIX_TIME &&
+            op.opcode != KV_OP_DBSIZE)
+            return op;
+        free((void *)(uintptr_t)op.arguments);
     }
 }
 
@@ -37,7 +37,7 @@ START_TEST(a_draft_tells_what_will_be)
     struct kv *kv = kv_new(&allocator, twin_hash_key);
     struct kv_draft *draft = kv_draft_new(&allocator, twin_hash_key);
     for (int round = 0; round < ROUNDS / (int)test_stride(); round++) {
-        struct kv_call calls[CALLS_MAX];
+        struct kv_op calls[CALLS_MAX];
         struct heard drafted = { 0 }, heard = { 0 };
         const struct kv_listener to_draft = { heard_tell, &drafted },
                                  listener = { heard_tell, &heard };
@@ -51,7 +51,7 @@ START_TEST(a_draft_tells_what_will_be)
             size_t before = drafted.size;
             calls[i] = any_call(&twin);
             kv_draft_cost(draft, &calls[i], &cost);
-            kv_draft_call(draft, &calls[i], &to_draft);
+            kv_draft_apply(draft, &calls[i], &to_draft);
             ck_assert_uint_le(drafted.size - before, cost.told);
         }
         kv_draft_end(draft);
@@ -59,7 +59,7 @@ START_TEST(a_draft_tells_what_will_be)
 
         kv_begin(kv, clock_ms);
         for (int i = 0; i < count; i++) {
-            kv_call(kv, &calls[i], &listener);
+            kv_op_apply(kv, &calls[i], &listener);
             free((void *)(uintptr_t)calls[i].arguments);
         }
         if (heard.size != drafted.size || memcmp(heard.bytes, drafted.bytes, heard.size) != 0)
@@ -79,17 +79,17 @@ static void tell(struct kv_draft *draft, const char *text, const char *expected)
     uint8_t bytes[CALL_TEXT_SIZE_MAX];
     struct told told = { 0 };
     struct kv_listener listener = told_listener(&told);
-    struct kv_call call;
+    struct kv_op op;
 
-    ck_assert(kv_call_decode(bytes, call_from_text(text, bytes), &call));
-    kv_draft_call(draft, &call, &listener);
+    ck_assert(kv_op_decode(bytes, call_from_text(text, bytes), &op));
+    kv_draft_apply(draft, &op, &listener);
     ck_assert_str_eq(told.text, expected);
 }
 
 static void set(struct kv *kv, const char *key, const uint8_t *value, uint32_t size)
 {
-    const struct kv_command command = {
-        .type = KV_SET,
+    const struct kv_record command = {
+        .type = KV_RECORD_SET,
         .key = (const uint8_t *)key,
         .key_size = (uint16_t)strlen(key),
         .value = value,
@@ -113,23 +113,23 @@ START_TEST(all_keys_are_found_as_they_are_by_then)
     kv_draft_begin(draft, kv, 1);
     tell(draft, "SET c 2", "OK");
     tell(draft, "SET b 2", "OK");
-    tell(draft, "DELETE a", "1");
+    tell(draft, "DEL a", "1");
     tell(draft, "SCAN ; 0 100", "[\"0\" [\"b\" \"c\"]]");
     tell(draft, "SCAN c* ; 0 100", "[\"0\" [\"c\"]]");
     tell(draft, "SCAN a ; 0 100", "[\"0\" []]");
-    tell(draft, "KEYS", "2");
-    tell(draft, "DELETE b", "1");
-    tell(draft, "RANDOM ; 5", "\"c\"");
-    tell(draft, "DELETE c", "1");
-    tell(draft, "RANDOM ; 5", "null");
-    tell(draft, "KEYS", "0");
-    tell(draft, "CLEAR", "OK");
+    tell(draft, "DBSIZE", "2");
+    tell(draft, "DEL b", "1");
+    tell(draft, "RANDOMKEY ; 5", "\"c\"");
+    tell(draft, "DEL c", "1");
+    tell(draft, "RANDOMKEY ; 5", "null");
+    tell(draft, "DBSIZE", "0");
+    tell(draft, "FLUSHDB", "OK");
     tell(draft, "EXISTS a b", "0");
     tell(draft, "SET a 3", "OK");
     tell(draft, "SCAN ; 0 100", "[\"0\" [\"a\"]]");
     kv_draft_end(draft);
     kv_draft_begin(draft, kv, 1);
-    tell(draft, "GET_MANY a b c", "[\"1\" \"1\" null]");
+    tell(draft, "MGET a b c", "[\"1\" \"1\" null]");
     kv_draft_free(draft);
     kv_free(kv);
     ck_assert_uint_eq(counting.blocks, 0);
@@ -147,17 +147,17 @@ START_TEST(databases_are_exchanged_and_cleared)
     set(kv, "a", (const uint8_t *)"1", 1);
     kv_draft_begin(draft, kv, 1);
     tell(draft, "SET b 2", "OK");
-    tell(draft, "SWAP ; 0 5", "OK");
-    tell(draft, "KEYS", "0");
+    tell(draft, "SWAPDB ; 0 5", "OK");
+    tell(draft, "DBSIZE", "0");
     tell(draft, "5 KEYS", "2");
     tell(draft, "5 GET a", "\"1\"");
     tell(draft, "5 SCAN ; 0 100", "[\"0\" [\"a\" \"b\"]]");
     tell(draft, "5 MOVE a a ; 0", "1");
     tell(draft, "SCAN ; 0 100", "[\"0\" [\"a\"]]");
-    tell(draft, "CLEAR", "OK");
-    tell(draft, "KEYS", "0");
+    tell(draft, "FLUSHDB", "OK");
+    tell(draft, "DBSIZE", "0");
     tell(draft, "5 KEYS", "1");
-    tell(draft, "CLEAR ; 1", "OK");
+    tell(draft, "FLUSHDB ; 1", "OK");
     tell(draft, "5 KEYS", "0");
     for (char key[] = "5 GET a"; key[6] <= 'z'; key[6]++)
         tell(draft, key, "null");
@@ -178,8 +178,8 @@ START_TEST(keys_that_die_meanwhile_are_not_found)
     struct kv_allocator allocator = counting_allocator(&counting);
     struct kv *kv = kv_new(&allocator, twin_hash_key);
     struct kv_draft *draft = kv_draft_new(&allocator, twin_hash_key);
-    const struct kv_command command = {
-        .type = KV_SET, .key = (const uint8_t *)"a", .key_size = 1, .ttl_ms = 10
+    const struct kv_record command = {
+        .type = KV_RECORD_SET, .key = (const uint8_t *)"a", .key_size = 1, .ttl_ms = 10
     };
     struct kv_result result;
 
@@ -190,7 +190,7 @@ START_TEST(keys_that_die_meanwhile_are_not_found)
     kv_draft_end(draft);
     kv_draft_begin(draft, kv, 11);
     tell(draft, "SCAN ; 0 100", "[\"0\" []]");
-    tell(draft, "RANDOM ; 5", "null");
+    tell(draft, "RANDOMKEY ; 5", "null");
     tell(draft, "SET a 3", "OK");
     tell(draft, "SCAN ; 0 100", "[\"0\" [\"a\"]]");
     kv_draft_free(draft);
@@ -213,12 +213,12 @@ START_TEST(large_values_are_not_copied)
     set(kv, "large", value, size);
     uint64_t bytes = counting.bytes;
     kv_draft_begin(draft, kv, 1);
-    tell(draft, "LENGTH large", "100000");
+    tell(draft, "STRLEN large", "100000");
     ck_assert_uint_lt(counting.bytes - bytes, size / 2);
     tell(draft, "EXPIRE large ; 1000 AT_FROM_NOW", "1");
-    tell(draft, "LENGTH large", "100000");
-    tell(draft, "DELETE large", "1");
-    tell(draft, "LENGTH large", "0");
+    tell(draft, "STRLEN large", "100000");
+    tell(draft, "DEL large", "1");
+    tell(draft, "STRLEN large", "0");
     kv_draft_end(draft);
     kv_draft_free(draft);
     kv_free(kv);

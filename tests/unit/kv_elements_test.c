@@ -51,19 +51,19 @@ static void hear(void *context, const struct kv_answer *answer)
 }
 
 /* `name` and `value`, if not NULL, follow the key "k". */
-static void call(struct kv *kv, enum kv_opcode opcode, const char *name,
-                 const struct kv_argument *value, const int64_t numbers[2], uint16_t options,
-                 struct heard *heard)
+static void op(struct kv *kv, enum kv_opcode opcode, const char *name,
+               const struct kv_argument *value, const int64_t numbers[2], uint16_t options,
+               struct heard *heard)
 {
     static uint8_t bytes[1 << 20];
     const struct kv_argument key = { (const uint8_t *)"k", 1 };
     const struct kv_listener listener = { hear, heard };
-    struct kv_call made = { .opcode = opcode,
-                            .options = options,
-                            .value_max = KV_VALUE_SIZE_MAX,
-                            .numbers = { numbers[0], numbers[1] },
-                            .count = 1u + (name != NULL) + (value != NULL),
-                            .arguments = bytes };
+    struct kv_op made = { .opcode = opcode,
+                          .options = options,
+                          .value_max = KV_VALUE_SIZE_MAX,
+                          .numbers = { numbers[0], numbers[1] },
+                          .count = 1u + (name != NULL) + (value != NULL),
+                          .arguments = bytes };
     made.arguments_size = kv_argument_encode(&key, bytes);
     if (name != NULL) {
         const struct kv_argument argument = { (const uint8_t *)name, (uint32_t)strlen(name) };
@@ -71,9 +71,9 @@ static void call(struct kv *kv, enum kv_opcode opcode, const char *name,
     }
     if (value != NULL)
         made.arguments_size += kv_argument_encode(value, bytes + made.arguments_size);
-    ck_assert(kv_call_is_proper(&made));
+    ck_assert(kv_op_is_valid(&made));
     heard->count = 0;
-    kv_call(kv, &made, &listener);
+    kv_op_apply(kv, &made, &listener);
 }
 
 static struct heard heard;
@@ -84,7 +84,7 @@ static void add_members(struct kv *kv, uint32_t first, uint32_t end)
     char name[24];
     for (uint32_t i = first; i < end; i++) {
         (void)snprintf(name, sizeof(name), "member %u", i);
-        call(kv, KV_CALL_SADD, name, NULL, no_numbers, 0, &heard);
+        op(kv, KV_OP_SADD, name, NULL, no_numbers, 0, &heard);
     }
 }
 
@@ -107,7 +107,7 @@ START_TEST(each_member_has_the_same_chance)
     uint32_t found[100] = { 0 }, first[100] = { 0 };
     add_members(kv, 0, members);
     for (int64_t i = 0; i < DRAWS; i++) {
-        call(kv, KV_CALL_SRANDMEMBER, NULL, NULL, (int64_t[]){ i, wanted }, KV_TO_GIVEN, &heard);
+        op(kv, KV_OP_SRANDMEMBER, NULL, NULL, (int64_t[]){ i, wanted }, KV_TO_GIVEN, &heard);
         ck_assert_uint_eq(heard.count, wanted);
         uint32_t seen[100] = { 0 };
         for (uint32_t n = 0; n < wanted; n++) {
@@ -135,13 +135,13 @@ START_TEST(popping_takes_each_member_once)
     uint32_t seen[1000] = { 0 }, left = 1000;
     add_members(kv, 0, left);
     for (int64_t i = 1; left > 0; i++) {
-        call(kv, KV_CALL_SPOP, NULL, NULL, (int64_t[]){ i, i }, KV_TO_GIVEN, &heard);
+        op(kv, KV_OP_SPOP, NULL, NULL, (int64_t[]){ i, i }, KV_TO_GIVEN, &heard);
         ck_assert_uint_eq(heard.count, i < left ? (uint32_t)i : left);
         left -= heard.count;
         for (uint32_t n = 0; n < heard.count; n++)
             ck_assert_uint_eq(seen[number_of(heard.texts[n])]++, 0);
     }
-    call(kv, KV_CALL_EXISTS, NULL, NULL, no_numbers, 0, &heard);
+    op(kv, KV_OP_EXISTS, NULL, NULL, no_numbers, 0, &heard);
     ck_assert_int_eq(heard.number, 0);
     close_kv(kv, &counting);
 }
@@ -161,7 +161,7 @@ START_TEST(a_scan_finds_each_member_that_stays)
         if (round % 2 == 0)
             add_members(kv, 30, 2000);
         do {
-            call(kv, KV_CALL_SSCAN, NULL, NULL, (int64_t[]){ cursor, 10 }, 0, &heard);
+            op(kv, KV_OP_SSCAN, NULL, NULL, (int64_t[]){ cursor, 10 }, 0, &heard);
             cursor = strtoll(heard.texts[0], NULL, 10);
             for (uint32_t i = 1; i < heard.count; i++)
                 if (number_of(heard.texts[i]) < 30)
@@ -169,13 +169,12 @@ START_TEST(a_scan_finds_each_member_that_stays)
             for (uint32_t i = 0; i < 50; i++) {
                 char name[24];
                 (void)snprintf(name, sizeof(name), "member %u", 30 + (steps * 50 + i) % 1970);
-                call(kv, round % 2 == 0 ? KV_CALL_SREM : KV_CALL_SADD, name, NULL, no_numbers, 0,
-                     &heard);
+                op(kv, round % 2 == 0 ? KV_OP_SREM : KV_OP_SADD, name, NULL, no_numbers, 0, &heard);
             }
         } while (cursor != 0 && steps++ < 1000);
         for (uint32_t i = 0; i < 30; i++)
             ck_assert_msg(seen[i] > 0, "round %u: member %u is missed", round, i);
-        call(kv, KV_CALL_DELETE, NULL, NULL, no_numbers, 0, &heard);
+        op(kv, KV_OP_DEL, NULL, NULL, no_numbers, 0, &heard);
     }
     close_kv(kv, &counting);
 }
@@ -191,10 +190,10 @@ static void cut_most_members(struct kv *kv)
         char name[24];
         const struct kv_argument member = { (const uint8_t *)name, 8 };
         (void)snprintf(name, sizeof(name), "m%07u", i);
-        call(kv, KV_CALL_ZADD, score, &member, no_numbers, 0, &heard);
+        op(kv, KV_OP_ZADD, score, &member, no_numbers, 0, &heard);
     }
-    call(kv, KV_CALL_ZREMRANGE, "", &(struct kv_argument){ (const uint8_t *)"", 0 },
-         (int64_t[]){ 0, -AFTER_CUT - 1 }, 0, &heard);
+    op(kv, KV_OP_ZREMRANGE, "", &(struct kv_argument){ (const uint8_t *)"", 0 },
+       (int64_t[]){ 0, -AFTER_CUT - 1 }, 0, &heard);
     ck_assert_int_eq(heard.number, BEFORE_CUT - AFTER_CUT);
 }
 
@@ -207,7 +206,7 @@ START_TEST(a_scan_ends_early_where_many_members_were_cut_out)
     int64_t cursor = 0;
     cut_most_members(kv);
     do {
-        call(kv, KV_CALL_ZSCAN, NULL, NULL, (int64_t[]){ cursor, BEFORE_CUT }, 0, &heard);
+        op(kv, KV_OP_ZSCAN, NULL, NULL, (int64_t[]){ cursor, BEFORE_CUT }, 0, &heard);
         cursor = strtoll(heard.texts[0], NULL, 10);
         found += heard.count - 1;
     } while (cursor != 0 && steps++ < BEFORE_CUT);
@@ -229,7 +228,7 @@ START_TEST(a_large_set_is_deleted_at_once_and_freed_in_slices)
     add_members(kv, 0, 100000);
     const uint64_t full = counting.bytes;
     counting.calls = 0;
-    call(kv, KV_CALL_DELETE, NULL, NULL, no_numbers, 0, &heard);
+    op(kv, KV_OP_DEL, NULL, NULL, no_numbers, 0, &heard);
     ck_assert_int_eq(heard.number, 1);
     ck_assert_uint_lt(counting.calls, 10);
     kv_stats(kv, &stats); /* there is room for others at once */
@@ -253,7 +252,7 @@ START_TEST(what_is_cut_out_of_a_sorted_set_leaves_its_index_in_slices)
     struct kv *kv = open_kv(&counting);
     uint32_t slices = 0;
     cut_most_members(kv);
-    call(kv, KV_CALL_RENAME, "other", NULL, no_numbers, 0, &heard);
+    op(kv, KV_OP_RENAME, "other", NULL, no_numbers, 0, &heard);
     const uint64_t digest = kv_digest(kv), full = counting.bytes;
     for (; kv_has_cleared(kv); slices++)
         kv_free_cleared(kv, 100);
@@ -288,7 +287,7 @@ START_TEST(a_full_set_takes_no_more)
     struct counting counting = { .fill = 0xa5 };
     struct kv *kv = open_kv(&counting);
     struct kv_argument key = { (const uint8_t *)"k", 1 };
-    struct kv_call add = { .opcode = KV_CALL_SADD, .value_max = KV_VALUE_SIZE_MAX };
+    struct kv_op add = { .opcode = KV_OP_SADD, .value_max = KV_VALUE_SIZE_MAX };
     struct found found;
     struct branch root, full;
     int error;
@@ -298,12 +297,12 @@ START_TEST(a_full_set_takes_no_more)
     full = root;
     full.count = JOB_ELEMENTS_MAX + 1;
     memcpy((uint8_t *)(uintptr_t)found.item.value, &full, sizeof(full));
-    kv_call_add(&add, key.bytes, key.size);
-    kv_call_add(&add, (const uint8_t *)"new", 3);
-    kv_call(kv, &add, &(struct kv_listener){ hear_error, &error });
+    kv_op_add(&add, key.bytes, key.size);
+    kv_op_add(&add, (const uint8_t *)"new", 3);
+    kv_op_apply(kv, &add, &(struct kv_listener){ hear_error, &error });
     ck_assert_int_eq(error, KV_FULL);
     memcpy((uint8_t *)(uintptr_t)found.item.value, &root, sizeof(root));
-    kv_call(kv, &add, &(struct kv_listener){ hear_error, &error });
+    kv_op_apply(kv, &add, &(struct kv_listener){ hear_error, &error });
     ck_assert_int_eq(error, -1);
     close_kv(kv, &counting);
 }
@@ -334,17 +333,17 @@ START_TEST(a_large_hash_is_saved_in_parts)
     for (uint32_t i = 0; i < 1000; i++) { /* one value is longer than a part */
         const struct kv_argument value = { bytes, i == 500 ? sizeof(bytes) : i };
         (void)snprintf(name, sizeof(name), "field %u", i);
-        call(kv, KV_CALL_HSET, name, &value, no_numbers, 0, &heard);
+        op(kv, KV_OP_HSET, name, &value, no_numbers, 0, &heard);
     }
     kv_save_start(kv, load, &copy, &image);
     copy.kv = kv_load_start(&allocator, hash_key, &image);
-    call(kv, KV_CALL_DELETE, NULL, NULL, no_numbers, 0, &heard); /* it is saved all the same */
+    op(kv, KV_OP_DEL, NULL, NULL, no_numbers, 0, &heard); /* it is saved all the same */
     while (kv_save_step(kv, 1))
         ;
     ck_assert(kv_load_end(copy.kv));
     ck_assert_uint_gt(copy.parts, 7);
     ck_assert_uint_lt(copy.longest, sizeof(bytes) + 100);
-    call(copy.kv, KV_CALL_HLEN, NULL, NULL, no_numbers, 0, &heard);
+    op(copy.kv, KV_OP_HLEN, NULL, NULL, no_numbers, 0, &heard);
     ck_assert_int_eq(heard.number, 1000);
     close_kv(kv, &counting);
     close_kv(copy.kv, &other);
@@ -425,15 +424,15 @@ START_TEST(no_sum_makes_a_field_too_long_for_a_snapshot)
         const struct kv_argument arguments[] = { { (const uint8_t *)"k", 1 },
                                                  { field, longest + more },
                                                  { (const uint8_t *)"1e60", 4 } };
-        struct kv_call made = { .opcode = KV_CALL_HINCRBYFLOAT,
-                                .value_max = KV_VALUE_SIZE_MAX,
-                                .count = 3,
-                                .arguments = bytes };
+        struct kv_op made = { .opcode = KV_OP_HINCRBYFLOAT,
+                              .value_max = KV_VALUE_SIZE_MAX,
+                              .count = 3,
+                              .arguments = bytes };
         for (int i = 0; i < 3; i++)
             made.arguments_size += kv_argument_encode(&arguments[i], bytes + made.arguments_size);
-        ck_assert_uint_le(kv_call_size(&made), KV_VALUE_SIZE_MAX);
+        ck_assert_uint_le(kv_op_size(&made), KV_VALUE_SIZE_MAX);
         bool is_too_long = false;
-        kv_call(kv, &made, &(struct kv_listener){ hear_too_long, &is_too_long });
+        kv_op_apply(kv, &made, &(struct kv_listener){ hear_too_long, &is_too_long });
         ck_assert_int_eq(is_too_long, more == 1);
     }
     free(field);
@@ -450,27 +449,26 @@ static const struct {
     int64_t popped;
     uint64_t digest;
 } pinned[] = {
-    { KV_CALL_SADD, 30, 10, UINT64_C(0x6258bf663299d87e) },  /* packed */
-    { KV_CALL_SADD, 100, 10, UINT64_C(0xbaddc4598e74e018) }, /* large */
-    { KV_CALL_SADD, 100, 75, UINT64_C(0xda7507cf8864e0d3) }, /* packed again */
-    { KV_CALL_HSET, 30, 0, UINT64_C(0x0d38f3e3aa00f066) },
-    { KV_CALL_HSET, 100, 0, UINT64_C(0x1c002968a2937112) },
+    { KV_OP_SADD, 30, 10, UINT64_C(0x6258bf663299d87e) },  /* packed */
+    { KV_OP_SADD, 100, 10, UINT64_C(0xbaddc4598e74e018) }, /* large */
+    { KV_OP_SADD, 100, 75, UINT64_C(0xda7507cf8864e0d3) }, /* packed again */
+    { KV_OP_HSET, 30, 0, UINT64_C(0x0d38f3e3aa00f066) },
+    { KV_OP_HSET, 100, 0, UINT64_C(0x1c002968a2937112) },
 };
 
 START_TEST(a_log_means_the_same_for_ever)
 {
     const struct kv_argument value = { (const uint8_t *)"value", 5 };
-    const bool is_set = pinned[_i].opcode == KV_CALL_SADD;
+    const bool is_set = pinned[_i].opcode == KV_OP_SADD;
     struct counting counting = { .fill = 0xa5 };
     struct kv *kv = open_kv(&counting);
     char name[24];
     for (uint32_t i = 0; i < pinned[_i].elements; i++) {
         (void)snprintf(name, sizeof(name), "member %u", i);
-        call(kv, pinned[_i].opcode, name, is_set ? NULL : &value, no_numbers, 0, &heard);
+        op(kv, pinned[_i].opcode, name, is_set ? NULL : &value, no_numbers, 0, &heard);
     }
     if (is_set)
-        call(kv, KV_CALL_SPOP, NULL, NULL, (int64_t[]){ 7, pinned[_i].popped }, KV_TO_GIVEN,
-             &heard);
+        op(kv, KV_OP_SPOP, NULL, NULL, (int64_t[]){ 7, pinned[_i].popped }, KV_TO_GIVEN, &heard);
     ck_assert_msg(kv_digest(kv) == pinned[_i].digest, "%016" PRIx64, kv_digest(kv));
     close_kv(kv, &counting);
 }
@@ -483,17 +481,17 @@ START_TEST(sets_to_look_into_cost_work)
     static uint8_t bytes[8 * (OTHERS + 1)];
     struct counting counting = { .fill = 0xa5 };
     struct kv *kv = open_kv(&counting);
-    struct kv_call made = { .opcode = KV_CALL_SCOMBINE,
-                            .numbers = { KV_SETS_SUBTRACT },
-                            .count = 1 + OTHERS,
-                            .arguments = bytes };
+    struct kv_op made = { .opcode = KV_OP_SCOMBINE,
+                          .numbers = { KV_SETS_SUBTRACT },
+                          .count = 1 + OTHERS,
+                          .arguments = bytes };
     struct kv_cost cost;
     add_members(kv, 0, MEMBERS);
     for (uint32_t i = 0; i <= OTHERS; i++)
         made.arguments_size +=
             kv_argument_encode(&(struct kv_argument){ (const uint8_t *)(i == 0 ? "k" : "none"), 1 },
                                bytes + made.arguments_size);
-    kv_call_cost(kv, &made, NULL, &cost);
+    kv_op_cost(kv, &made, NULL, &cost);
     ck_assert_uint_gt(cost.work, UINT64_C(32) * MEMBERS * OTHERS);
     close_kv(kv, &counting);
 }
@@ -518,7 +516,7 @@ static void ignore(void *context, const struct kv_answer *answer)
     ck_assert_int_ne(answer->type, KV_ANSWER_ERROR);
 }
 
-static void add_argument(struct kv_call *made, const void *argument, uint32_t size)
+static void add_argument(struct kv_op *made, const void *argument, uint32_t size)
 {
     made->arguments_size +=
         kv_argument_encode(&(struct kv_argument){ (const uint8_t *)argument, size },
@@ -530,9 +528,9 @@ static void add_argument(struct kv_call *made, const void *argument, uint32_t si
 static void add_scored(struct kv *kv, const char *key, uint32_t count)
 {
     static uint8_t bytes[32768];
-    struct kv_call made = { .opcode = KV_CALL_ZADD,
-                            .value_max = KV_VALUE_SIZE_MAX,
-                            .arguments = bytes };
+    struct kv_op made = { .opcode = KV_OP_ZADD,
+                          .value_max = KV_VALUE_SIZE_MAX,
+                          .arguments = bytes };
     add_argument(&made, key, 1);
     for (uint32_t i = 0; i <= count; i++) {
         const double score = i;
@@ -540,7 +538,7 @@ static void add_scored(struct kv *kv, const char *key, uint32_t count)
         add_argument(&made, &score, sizeof(score));
         add_argument(&made, name, (uint32_t)snprintf(name, sizeof(name), "member %u", i));
     }
-    kv_call(kv, &made, NULL);
+    kv_op_apply(kv, &made, NULL);
 }
 
 /* Enough for several buckets (kv/collection/builder.h). */
@@ -561,7 +559,7 @@ START_TEST(a_loaded_sorted_set_finds_each_member)
     ck_assert(kv_load_end(copy.kv));
     for (uint32_t i = 0; i <= MEMBERS; i++) {
         (void)snprintf(name, sizeof(name), "member %u", i);
-        call(copy.kv, KV_CALL_ZREM, name, NULL, no_numbers, 0, &heard);
+        op(copy.kv, KV_OP_ZREM, name, NULL, no_numbers, 0, &heard);
         ck_assert_int_eq(heard.number, 1);
     }
     close_kv(kv, &counting);
@@ -572,8 +570,7 @@ END_TEST
 /* Up to 8 sorted sets of up to 500 members are combined in each way. */
 START_TEST(no_combination_looks_up_more_than_it_costs)
 {
-    static const enum kv_opcode opcodes[] = { KV_CALL_ZCOMBINE, KV_CALL_ZSTORE,
-                                              KV_CALL_ZINTERCARD };
+    static const enum kv_opcode opcodes[] = { KV_OP_ZCOMBINE, KV_OP_ZSTORE, KV_OP_ZINTERCARD };
     const struct kv_listener listener = { ignore, NULL };
     const double one = 1;
     const struct kv_argument score = { (const uint8_t *)&one, sizeof(one) };
@@ -582,13 +579,13 @@ START_TEST(no_combination_looks_up_more_than_it_costs)
     uint32_t random = (uint32_t)_i;
     for (uint32_t round = 0; round < 50; round++) {
         const enum kv_opcode opcode = opcodes[round % 3];
-        const bool has_weights = opcode != KV_CALL_ZINTERCARD;
+        const bool has_weights = opcode != KV_OP_ZINTERCARD;
         uint8_t bytes[500];
-        struct kv_call made = { .opcode = opcode,
-                                .numbers = { has_weights ? round / 3 % 3 : 0 },
-                                .arguments = bytes };
+        struct kv_op made = { .opcode = opcode,
+                              .numbers = { has_weights ? round / 3 % 3 : 0 },
+                              .arguments = bytes };
         struct kv_cost cost;
-        if (opcode == KV_CALL_ZSTORE)
+        if (opcode == KV_OP_ZSTORE)
             add_argument(&made, "to", 2), add_argument(&made, "", 0);
         for (uint32_t i = 0; i < 2 + round % 7; i++) {
             random = random * 1664525u + 1013904223u;
@@ -598,11 +595,11 @@ START_TEST(no_combination_looks_up_more_than_it_costs)
             if (has_weights)
                 add_argument(&made, score.bytes, score.size);
         }
-        ck_assert(kv_call_is_proper(&made));
-        kv_call_cost(kv, &made, NULL, &cost);
+        ck_assert(kv_op_is_valid(&made));
+        kv_op_cost(kv, &made, NULL, &cost);
         looks = 0;
-        if (kv_call_changes(&made))
-            kv_call(kv, &made, &listener);
+        if (kv_op_is_write(&made))
+            kv_op_apply(kv, &made, &listener);
         else
             kv_ask(kv, &made, 0, &listener);
         ck_assert_msg(looks * WORK_LOOK <= cost.work, "round %u: %" PRIu64 " of %" PRIu64, round,

@@ -49,8 +49,8 @@ static const struct kv_item small_items[3] = {
 
 static void small_set(struct kv *kv, const struct kv_item *item, uint64_t ttl_ms)
 {
-    const struct kv_command command = {
-        .type = KV_SET,
+    const struct kv_record command = {
+        .type = KV_RECORD_SET,
         .key = item->key,
         .key_size = (uint16_t)item->key_size,
         .value = item->value,
@@ -380,7 +380,7 @@ START_TEST(a_store_that_is_still_loaded_cannot_be_used)
     struct counting counting = { .fill = 0x3c };
     const struct kv_image none = { 0 };
     struct kv *kv = start_load(&counting, &none);
-    const struct kv_command command = { .type = KV_SET };
+    const struct kv_record command = { .type = KV_RECORD_SET };
     struct kv_result result;
     struct kv_image image;
     switch (_i) {

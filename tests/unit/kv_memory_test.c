@@ -47,17 +47,17 @@ __attribute__((format(printf, 1, 2))) static struct kv_cost run(const char *form
 {
     char text[256];
     uint8_t bytes[CALL_TEXT_SIZE_MAX];
-    struct kv_call call;
+    struct kv_op op;
     struct kv_cost cost;
     va_list arguments;
 
     va_start(arguments, format);
     (void)vsnprintf(text, sizeof text, format, arguments);
     va_end(arguments);
-    ck_assert_msg(kv_call_decode(bytes, call_from_text(text, bytes), &call), "%s", text);
-    kv_call_cost(kv, &call, NULL, &cost);
+    ck_assert_msg(kv_op_decode(bytes, call_from_text(text, bytes), &op), "%s", text);
+    kv_op_cost(kv, &op, NULL, &cost);
     kv_begin(kv, 1);
-    kv_call(kv, &call, NULL);
+    kv_op_apply(kv, &op, NULL);
     return cost;
 }
 
@@ -71,16 +71,16 @@ static void add(enum kv_opcode opcode, const char *key, uint32_t count, uint32_t
         struct kv_argument arguments[3] = { { (const uint8_t *)key, (uint32_t)strlen(key) },
                                             { element, size },
                                             { element, size } };
-        struct kv_call call = { .opcode = opcode,
-                                .value_max = ELEMENT_MAX,
-                                .count = opcode == KV_CALL_ZADD || opcode == KV_CALL_HSET ? 3 : 2,
-                                .arguments = bytes };
+        struct kv_op op = { .opcode = opcode,
+                            .value_max = ELEMENT_MAX,
+                            .count = opcode == KV_OP_ZADD || opcode == KV_OP_HSET ? 3 : 2,
+                            .arguments = bytes };
         memcpy(element, &i, sizeof i);
-        if (opcode == KV_CALL_ZADD)
+        if (opcode == KV_OP_ZADD)
             arguments[1] = (struct kv_argument){ (const uint8_t *)&score, sizeof score };
-        for (uint32_t j = 0; j < call.count; j++)
-            call.arguments_size += kv_argument_encode(&arguments[j], bytes + call.arguments_size);
-        kv_call(kv, &call, NULL);
+        for (uint32_t j = 0; j < op.count; j++)
+            op.arguments_size += kv_argument_encode(&arguments[j], bytes + op.arguments_size);
+        kv_op_apply(kv, &op, NULL);
     }
 }
 
@@ -116,7 +116,7 @@ static uint64_t loaded_bytes(void)
 
 /* -- Copies ------------------------------------------------------------------------------------ */
 
-static const enum kv_opcode adders[] = { KV_CALL_LPUSH, KV_CALL_SADD, KV_CALL_ZADD, KV_CALL_HSET };
+static const enum kv_opcode adders[] = { KV_OP_LPUSH, KV_OP_SADD, KV_OP_ZADD, KV_OP_HSET };
 /* On both sides of the sizes at which an element gets a page, a rounded one, and a block. */
 static const uint32_t sizes[] = { 8, 100, 145, 146, 237, 250, 1004, 1005, ELEMENT_MAX };
 
@@ -138,12 +138,12 @@ START_TEST(copies_count_as_much_as_they_take_after_a_restart)
 }
 END_TEST
 
-static const char *const removals[] = { "DELETE copy", "SET copy v", "LTRIM copy ; 0 0",
+static const char *const removals[] = { "DEL copy", "SET copy v", "LTRIM copy ; 0 0",
                                         "RENAME copy big", "EXPIRE copy ; -1 AT_FROM_NOW" };
 
 START_TEST(a_copy_that_goes_makes_room)
 {
-    add(KV_CALL_LPUSH, "big", 10000, 100);
+    add(KV_OP_LPUSH, "big", 10000, 100);
     const uint64_t alone = stats_of(kv).store_bytes;
     run("COPY big copy");
     ck_assert_uint_gt(stats_of(kv).store_bytes, alone + 1000000);
@@ -157,11 +157,11 @@ END_TEST
 /* Such a database is put aside whole, with its roots. */
 START_TEST(copies_go_with_a_large_database)
 {
-    add(KV_CALL_LPUSH, "big", 10000, 100);
+    add(KV_OP_LPUSH, "big", 10000, 100);
     const uint64_t alone = stats_of(kv).store_bytes;
     for (int i = 0; i < 2000; i++)
         run("COPY big copy%d ; 1 TO_GIVEN", i);
-    run("SWAP ; 1 2");
+    run("SWAPDB ; 1 2");
     ck_assert_uint_gt(stats_of(kv).store_bytes, 2000 * UINT64_C(1000000));
     run("2 CLEAR");
     ck_assert_uint_lt(stats_of(kv).store_bytes, alone + 200000);
@@ -171,18 +171,18 @@ END_TEST
 /* The source of the last COPY is small, or missing, before the transaction. */
 static const char *const detours[] = {
     "RENAME big a | COPY a b",
-    "COPY big a | DELETE big | COPY a b",
+    "COPY big a | DEL big | COPY a b",
     "MOVE big big ; 1 | 1 COPY big b",
-    "SWAP ; 0 1 | 1 COPY big b",
-    "SSTORE a big ; 1 | DELETE big | COPY a b | COPY a c | COPY a d",
+    "SWAPDB ; 0 1 | 1 COPY big b",
+    "SSTORE a big ; 1 | DEL big | COPY a b | COPY a c | COPY a d",
 };
 
 START_TEST(a_copy_costs_what_its_source_is_by_then)
 {
-    add(KV_CALL_SADD, "big", 10000, 100);
+    add(KV_OP_SADD, "big", 10000, 100);
     run("1 SET k v");
     const uint64_t before = stats_of(kv).store_bytes;
-    const uint64_t grown = run("TOGETHER | %s", detours[_i]).grown;
+    const uint64_t grown = run("MULTI | %s", detours[_i]).grown;
     finish_background_work();
     ck_assert_uint_gt(stats_of(kv).store_bytes, before + 900000);
     ck_assert_uint_le(stats_of(kv).store_bytes, before + grown);
@@ -197,7 +197,7 @@ static const char *const sorted_stores[] = { "ZSTORE new '' big AAAAAAAA ; 1",
 
 START_TEST(a_stored_sorted_set_costs_what_it_takes)
 {
-    add(KV_CALL_ZADD, "big", 200, ELEMENT_MAX);
+    add(KV_OP_ZADD, "big", 200, ELEMENT_MAX);
     const uint64_t before = stats_of(kv).store_bytes;
     const uint64_t grown = run("%s", sorted_stores[_i]).grown;
     ck_assert_uint_gt(stats_of(kv).store_bytes, before + 2000000);
@@ -225,7 +225,7 @@ START_TEST(many_sorted_sets_that_are_cut_at_once_are_all_swept)
 
     for (int i = 0; i < SETS; i++) {
         (void)snprintf(key, sizeof key, "z%d", i);
-        add(KV_CALL_ZADD, key, 3000, 8);
+        add(KV_OP_ZADD, key, 3000, 8);
     }
     for (int i = 0; i < SETS; i++)
         run("ZREMRANGE z%d '' '' ; 600 -1", i);
@@ -243,17 +243,17 @@ START_TEST(a_draft_keeps_nothing_of_the_sorted_sets_that_it_has_cut)
     struct kv_draft *draft = kv_draft_new(&allocator, hash_key);
     uint8_t bytes[CALL_TEXT_SIZE_MAX];
     uint64_t after_first = 0;
-    struct kv_call call;
+    struct kv_op op;
     char text[64];
 
-    add(KV_CALL_ZADD, "z", 3000, 8);
+    add(KV_OP_ZADD, "z", 3000, 8);
     for (int i = 0; i < SETS; i++)
         run("COPY z z%d", i);
     for (int i = 0; i < ROUNDS * SETS; i++) {
         (void)snprintf(text, sizeof text, "ZREMRANGE z%d '' '' ; 600 -1", i % SETS);
-        ck_assert(kv_call_decode(bytes, call_from_text(text, bytes), &call));
+        ck_assert(kv_op_decode(bytes, call_from_text(text, bytes), &op));
         kv_draft_begin(draft, kv, 1);
-        kv_draft_call(draft, &call, NULL);
+        kv_draft_apply(draft, &op, NULL);
         kv_draft_end(draft);
         finish_background_work();
         if (i == SETS)
@@ -269,10 +269,10 @@ START_TEST(the_table_of_pages_shrinks)
 {
     const uint64_t empty = stats_of(kv).memory_bytes;
 
-    add(KV_CALL_LPUSH, "big", 100000, 150);
-    add(KV_CALL_LPUSH, "small", 10, 150);
+    add(KV_OP_LPUSH, "big", 100000, 150);
+    add(KV_OP_LPUSH, "small", 10, 150);
     const uint64_t full = stats_of(kv).memory_bytes;
-    run("DELETE big");
+    run("DEL big");
     finish_background_work();
     ck_assert_uint_lt(stats_of(kv).memory_bytes - empty, (full - empty) / 100);
 }

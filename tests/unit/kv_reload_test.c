@@ -29,8 +29,8 @@ static struct kv *open_kv(struct counting *counting)
 
 struct call {
     bool is_begin;
-    uint64_t clock_ms;         /* of a begin */
-    struct kv_command command; /* of the others; its value is owned */
+    uint64_t clock_ms;        /* of a begin */
+    struct kv_record command; /* of the others; its value is owned */
     struct kv_result result;
 };
 
@@ -63,7 +63,7 @@ static void begin(struct history *history, uint64_t clock_ms)
     history->calls[history->call_count++] = (struct call){ .is_begin = true, .clock_ms = clock_ms };
 }
 
-static void apply(struct history *history, int i, const struct kv_command *command)
+static void apply(struct history *history, int i, const struct kv_record *command)
 {
     struct call *call = &history->calls[history->call_count++];
     *call = (struct call){ .command = *command };
@@ -197,8 +197,8 @@ static void hurry(struct history *history)
 static void die(struct history *history)
 {
     for (int i = 0; i < TWIN_KEYS; i++) {
-        struct kv_command command = twin_any_command(&history->twin, i);
-        if (command.type != KV_DELETE)
+        struct kv_record command = twin_any_command(&history->twin, i);
+        if (command.type != KV_RECORD_DELETE)
             command.ttl_ms = 1 + twin_any(&history->twin, 3);
         apply(history, i, &command);
     }
@@ -216,7 +216,7 @@ static void one_call(struct history *history)
         return;
     }
     int i = (int)twin_any(twin, TWIN_KEYS);
-    struct kv_command command = twin_any_command(twin, i);
+    struct kv_record command = twin_any_command(twin, i);
     apply(history, i, &command);
 }
 

@@ -87,39 +87,39 @@ static struct kv_argument argument_of(const char *word, uint32_t size)
     }
 }
 
-static void add_words(struct kv_call *call, const char *word, uint32_t number)
+static void add_words(struct kv_op *op, const char *word, uint32_t number)
 {
-    for (char counted[32]; *word != '\0' && *word != '{'; call->count++) {
+    for (char counted[32]; *word != '\0' && *word != '{'; op->count++) {
         const uint32_t size = (uint32_t)strcspn(word, " ");
         const struct kv_argument argument =
             word[size - 1] != '%'
                 ? argument_of(word, size)
                 : argument_of(counted, (uint32_t)snprintf(counted, sizeof counted, "%.*s%u",
                                                           (int)size - 1, word, number));
-        call->arguments_size += kv_argument_encode(
-            &argument, (uint8_t *)(uintptr_t)call->arguments + call->arguments_size);
+        op->arguments_size +=
+            kv_argument_encode(&argument, (uint8_t *)(uintptr_t)op->arguments + op->arguments_size);
         word += size + (word[size] == ' ');
     }
 }
 
 /* Valid until the next one is made. */
-static struct kv_call make(const struct said *said)
+static struct kv_op make(const struct said *said)
 {
     static uint8_t bytes[4 * LONG_SIZE];
-    struct kv_call call = { .opcode = said->opcode,
-                            .options = said->options,
-                            .value_max = 2 * LONG_SIZE,
-                            .numbers = { said->numbers[0], said->numbers[1] },
-                            .arguments = bytes };
+    struct kv_op op = { .opcode = said->opcode,
+                        .options = said->options,
+                        .value_max = 2 * LONG_SIZE,
+                        .numbers = { said->numbers[0], said->numbers[1] },
+                        .arguments = bytes };
     const char *again = strchr(said->words, '{');
     const uint32_t times = again == NULL ? 0 : (uint32_t)strtoul(again + 1, NULL, 10);
 
-    add_words(&call, said->words, 0);
+    add_words(&op, said->words, 0);
     for (uint32_t i = 0; i < times; i++)
-        add_words(&call, strchr(again, ' ') + 1, i);
-    if (!kv_call_is_proper(&call))
+        add_words(&op, strchr(again, ' ') + 1, i);
+    if (!kv_op_is_valid(&op))
         ck_abort_msg("%s is not proper", said->words);
-    return call;
+    return op;
 }
 
 struct heard {
@@ -139,18 +139,18 @@ static void hear(void *context, const struct kv_answer *answer)
 
 static struct heard run(const struct said *said)
 {
-    const struct kv_call call = make(said);
+    const struct kv_op op = make(said);
     struct heard heard = { 0 };
 
-    kv_call(kv, &call, &(struct kv_listener){ hear, &heard });
+    kv_op_apply(kv, &op, &(struct kv_listener){ hear, &heard });
     return heard;
 }
 
-#define SAID(opcode_, ...) (&(struct said){ .opcode = KV_CALL_##opcode_, .words = __VA_ARGS__ })
+#define SAID(opcode_, ...) (&(struct said){ .opcode = KV_OP_##opcode_, .words = __VA_ARGS__ })
 #define RUN(...) run(SAID(__VA_ARGS__))
 #define ROW(opcode_, ...) \
     { \
-        .opcode = KV_CALL_##opcode_, .words = __VA_ARGS__ \
+        .opcode = KV_OP_##opcode_, .words = __VA_ARGS__ \
     }
 
 /* The list l, the set s, the sorted set z and the hash h, of m0, m1 and so on. */

@@ -70,9 +70,9 @@ static void check_all_handed_out(const struct moment *moment)
     ck_assert_uint_eq(moment->handed_out_in_all, moment->image.keys);
 }
 
-static struct kv_command command_of(enum kv_command_type type, char *key)
+static struct kv_record command_of(enum kv_record_type type, char *key)
 {
-    return (struct kv_command){
+    return (struct kv_record){
         .type = type,
         .key = (const uint8_t *)key,
         .key_size = (uint16_t)strlen(key),
@@ -92,7 +92,7 @@ static uint64_t set(struct kv *kv, const struct setting *setting, unsigned i)
     char key[48];
     (void)snprintf(key, sizeof(key), "{%s}%u", setting->tag, i);
     memset(value, setting->fill, setting->value_size);
-    struct kv_command command = command_of(KV_SET, key);
+    struct kv_record command = command_of(KV_RECORD_SET, key);
     command.value = (const uint8_t *)value;
     command.value_size = setting->value_size;
     command.ttl_ms = setting->ttl_ms;
@@ -106,7 +106,7 @@ static void drop(struct kv *kv, const char *tag, unsigned i)
 {
     char key[48];
     (void)snprintf(key, sizeof(key), "{%s}%u", tag, i);
-    struct kv_command command = command_of(KV_DELETE, key);
+    struct kv_record command = command_of(KV_RECORD_DELETE, key);
     struct kv_result result;
     kv_apply_for(kv, &command, &result);
 }
@@ -115,7 +115,7 @@ static void cas(struct kv *kv, const char *tag, unsigned i, uint64_t compare)
 {
     char key[48];
     (void)snprintf(key, sizeof(key), "{%s}%u", tag, i);
-    struct kv_command command = command_of(KV_CAS, key);
+    struct kv_record command = command_of(KV_RECORD_CAS, key);
     command.compare = compare;
     struct kv_result result;
     kv_apply_for(kv, &command, &result);

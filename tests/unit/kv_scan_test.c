@@ -60,7 +60,9 @@ static void set(int kv, uint32_t i, uint64_t ttl_ms)
 {
     char key[32];
     struct kv_result result;
-    struct kv_command command = { .type = KV_SET, .key = (const uint8_t *)key, .ttl_ms = ttl_ms };
+    struct kv_record command = { .type = KV_RECORD_SET,
+                                 .key = (const uint8_t *)key,
+                                 .ttl_ms = ttl_ms };
     command.key_size = key_of(i, key);
     kv_apply_for(world.kv[kv], &command, &result);
 }
@@ -69,7 +71,7 @@ static void drop(int kv, uint32_t i)
 {
     char key[32];
     struct kv_result result;
-    struct kv_command command = { .type = KV_DELETE, .key = (const uint8_t *)key };
+    struct kv_record command = { .type = KV_RECORD_DELETE, .key = (const uint8_t *)key };
     command.key_size = key_of(i, key);
     kv_apply_for(world.kv[kv], &command, &result);
 }
@@ -104,19 +106,19 @@ static void scan(int kv, int64_t count, const char *pattern)
 {
     uint8_t bytes[64];
     struct kv_argument argument = { (const uint8_t *)pattern, (uint32_t)strlen(pattern) };
-    struct kv_call call = {
-        .opcode = KV_CALL_SCAN,
+    struct kv_op op = {
+        .opcode = KV_OP_SCAN,
         .numbers = { (int64_t)world.cursor, count },
         .arguments = bytes,
     };
     struct kv_listener listener = { .tell = hear_scan };
     if (argument.size > 0) {
-        call.count = 1;
-        call.arguments_size = kv_argument_encode(&argument, bytes);
+        op.count = 1;
+        op.arguments_size = kv_argument_encode(&argument, bytes);
     }
     world.answers = 0;
-    ck_assert(kv_call_is_proper(&call));
-    kv_ask(world.kv[kv], &call, 0, &listener);
+    ck_assert(kv_op_is_valid(&op));
+    kv_ask(world.kv[kv], &op, 0, &listener);
     ck_assert_uint_eq(world.answers, 2);
     ck_assert_uint_eq(world.keys, 0);
     ck_assert_uint_le(world.cursor, KV_CURSOR_MAX);
@@ -233,10 +235,10 @@ END_TEST
 
 static struct kv_cost cost_of_scan(int64_t count)
 {
-    const struct kv_call call = { .opcode = KV_CALL_SCAN, .numbers = { 0, count } };
+    const struct kv_op op = { .opcode = KV_OP_SCAN, .numbers = { 0, count } };
     struct kv_cost cost;
-    ck_assert(kv_call_is_proper(&call));
-    kv_call_cost(world.kv[0], &call, NULL, &cost);
+    ck_assert(kv_op_is_valid(&op));
+    kv_op_cost(world.kv[0], &op, NULL, &cost);
     return cost;
 }
 
@@ -275,8 +277,8 @@ static void hear(void *context, const struct kv_answer *answer)
 START_TEST(a_pattern_that_takes_too_long_is_an_error)
 {
     static uint8_t key[KV_KEY_SIZE_MAX], bytes[1024];
-    static const enum kv_opcode opcodes[] = { KV_CALL_SCAN, KV_CALL_FIND };
-    struct kv_command command = { .type = KV_SET, .key = key, .key_size = KV_KEY_SIZE_MAX };
+    static const enum kv_opcode opcodes[] = { KV_OP_SCAN, KV_OP_KEYS };
+    struct kv_record command = { .type = KV_RECORD_SET, .key = key, .key_size = KV_KEY_SIZE_MAX };
     struct kv_result result;
     start(1);
     memset(key, 'a', sizeof(key));
@@ -289,15 +291,15 @@ START_TEST(a_pattern_that_takes_too_long_is_an_error)
     for (int i = 0; i < 2; i++) {
         struct heard heard = { 0 };
         struct kv_listener listener = { .tell = hear, .context = &heard };
-        const struct kv_call call = {
+        const struct kv_op op = {
             .opcode = opcodes[i],
-            .numbers = { 0, opcodes[i] == KV_CALL_SCAN ? 10 : 0 },
+            .numbers = { 0, opcodes[i] == KV_OP_SCAN ? 10 : 0 },
             .count = 1,
             .arguments = bytes,
             .arguments_size = kv_argument_encode(&argument, bytes),
         };
-        ck_assert(kv_call_is_proper(&call));
-        kv_ask(world.kv[0], &call, 0, &listener);
+        ck_assert(kv_op_is_valid(&op));
+        kv_ask(world.kv[0], &op, 0, &listener);
         ck_assert_int_eq(heard.type, KV_ANSWER_ERROR);
         ck_assert_int_eq(heard.error, KV_TOO_MANY);
     }
@@ -325,14 +327,14 @@ static void hear_key(void *context, const struct kv_answer *answer)
 static void find_all(void)
 {
     static const uint8_t star[] = { 1, 0, 0, 0, '*' };
-    const struct kv_call call = {
-        .opcode = KV_CALL_FIND,
+    const struct kv_op op = {
+        .opcode = KV_OP_KEYS,
         .count = 1,
         .arguments = star,
         .arguments_size = sizeof(star),
     };
     struct kv_listener listener = { .tell = hear_key };
-    kv_ask(world.kv[0], &call, 0, &listener);
+    kv_ask(world.kv[0], &op, 0, &listener);
 }
 
 START_TEST(all_keys_are_found_unless_the_answer_is_too_long)
@@ -361,9 +363,9 @@ END_TEST
 
 static void random_key(int64_t number)
 {
-    const struct kv_call call = { .opcode = KV_CALL_RANDOM, .numbers = { number } };
+    const struct kv_op op = { .opcode = KV_OP_RANDOMKEY, .numbers = { number } };
     struct kv_listener listener = { .tell = hear_key };
-    kv_ask(world.kv[0], &call, 0, &listener);
+    kv_ask(world.kv[0], &op, 0, &listener);
 }
 
 /* With 50 draws for each key, 12 or 120 would be more than five deviations away if all were equal; that one part of

@@ -77,10 +77,10 @@ static void open_large(void)
 }
 
 static const struct said rows[] = {
-    ROW(SET_MANY, "{30000 k% w"),
-    ROW(DELETE, "{30000 none%"),
-    ROW(COMBINE_BITS, "d {100 b", { KV_COMBINE_XOR }),
-    ROW(CHANGE_FIELDS, "d2 {10000 ^%", .options = KV_IN_PARTS),
+    ROW(MSET, "{30000 k% w"),
+    ROW(DEL, "{30000 none%"),
+    ROW(BITOP, "d {100 b", { KV_COMBINE_XOR }),
+    ROW(BITFIELD, "d2 {10000 ^%", .options = KV_IN_PARTS),
     ROW(HSET, "h {30000 n% v"),
     ROW(HDEL, "h {30000 m%"),
     ROW(SADD, "s {30000 n%"),
@@ -113,12 +113,12 @@ static const struct said rows[] = {
     ROW(XACK, "x g {10000 @%"),
     ROW(XCLAIM, "x g new !24 {10000 @%"),
     ROW(XAUTOCLAIM, "x g new @0", { 0, 10000 }),
-    ROW(GET_MANY, "{30000 k%"),
+    ROW(MGET, "{30000 k%"),
     ROW(EXISTS, "{30000 k%"),
-    ROW(FIND, "k*7"),
+    ROW(KEYS, "k*7"),
     ROW(SCAN, "k*7", { 0, 30000 }),
-    ROW(VERSION, "{30000 k%"),
-    ROW(GET_FIELDS, "b {30000 ?%"),
+    ROW(WATCH, "{30000 k%"),
+    ROW(BITFIELD_RO, "b {30000 ?%"),
     ROW(HMGET, "h {30000 m%"),
     ROW(HGETALL, "h"),
     ROW(HRANDFIELD, "h", { 7, -30000 }, KV_TO_GIVEN),
@@ -147,32 +147,32 @@ static const struct said rows[] = {
 
 /* These pass over one value at most, or over a bounded number of elements. */
 static const enum kv_opcode short_ones[] = {
-    KV_CALL_SET,         KV_CALL_APPEND,        KV_CALL_SET_RANGE,    KV_CALL_ADD,
-    KV_CALL_ADD_DECIMAL, KV_CALL_EXPIRE,        KV_CALL_PERSIST,      KV_CALL_GET_EXPIRE,
-    KV_CALL_RENAME,      KV_CALL_COPY,          KV_CALL_SET_BIT,      KV_CALL_CLEAR,
-    KV_CALL_SET_VERSION, KV_CALL_SET_UNIX_TIME, KV_CALL_MOVE,         KV_CALL_SWAP,
-    KV_CALL_PUBLISH,     KV_CALL_HINCRBY,       KV_CALL_HINCRBYFLOAT, KV_CALL_SMOVE,
-    KV_CALL_LMOVE,       KV_CALL_LSET,          KV_CALL_XADD,         KV_CALL_XSETID,
-    KV_CALL_SET_USER,    KV_CALL_DELETE_USERS,  KV_CALL_GET,          KV_CALL_LENGTH,
-    KV_CALL_GET_RANGE,   KV_CALL_EXPIRY,        KV_CALL_TYPE,         KV_CALL_GET_BIT,
-    KV_CALL_COUNT_BITS,  KV_CALL_FIND_BIT,      KV_CALL_KEYS,         KV_CALL_RANDOM,
-    KV_CALL_GET_VERSION, KV_CALL_MEMORY,        KV_CALL_SAY,          KV_CALL_ENCODING,
-    KV_CALL_COMMON,      KV_CALL_HGET,          KV_CALL_HLEN,         KV_CALL_HSTRLEN,
-    KV_CALL_HEXISTS,     KV_CALL_SISMEMBER,     KV_CALL_SCARD,        KV_CALL_LLEN,
-    KV_CALL_LINDEX,      KV_CALL_ZCARD,         KV_CALL_ZSCORE,       KV_CALL_ZRANK,
-    KV_CALL_ZCOUNT,      KV_CALL_XLEN,
+    KV_OP_SET,         KV_OP_APPEND,        KV_OP_SETRANGE,     KV_OP_INCRBY,
+    KV_OP_INCRBYFLOAT, KV_OP_EXPIRE,        KV_OP_PERSIST,      KV_OP_GETEX,
+    KV_OP_RENAME,      KV_OP_COPY,          KV_OP_SETBIT,       KV_OP_FLUSHDB,
+    KV_OP_CAS,         KV_OP_SET_UNIX_TIME, KV_OP_MOVE,         KV_OP_SWAPDB,
+    KV_OP_PUBLISH,     KV_OP_HINCRBY,       KV_OP_HINCRBYFLOAT, KV_OP_SMOVE,
+    KV_OP_LMOVE,       KV_OP_LSET,          KV_OP_XADD,         KV_OP_XSETID,
+    KV_OP_ACL_SETUSER, KV_OP_ACL_DELUSER,   KV_OP_GET,          KV_OP_STRLEN,
+    KV_OP_GETRANGE,    KV_OP_TTL,           KV_OP_TYPE,         KV_OP_GETBIT,
+    KV_OP_BITCOUNT,    KV_OP_BITPOS,        KV_OP_DBSIZE,       KV_OP_RANDOMKEY,
+    KV_OP_GET_VERSION, KV_OP_MEMORY_USAGE,  KV_OP_LITERAL,      KV_OP_OBJECT_ENCODING,
+    KV_OP_LCS,         KV_OP_HGET,          KV_OP_HLEN,         KV_OP_HSTRLEN,
+    KV_OP_HEXISTS,     KV_OP_SISMEMBER,     KV_OP_SCARD,        KV_OP_LLEN,
+    KV_OP_LINDEX,      KV_OP_ZCARD,         KV_OP_ZSCORE,       KV_OP_ZRANK,
+    KV_OP_ZCOUNT,      KV_OP_XLEN,
 };
 
 START_TEST(no_opcode_is_forgotten)
 {
     bool is_named[KV_OPCODE_PLACES] = { true };
 
-    is_named[kv_opcode_place(KV_CALL_TOGETHER)] = true; /* see below */
+    is_named[kv_opcode_place(KV_OP_MULTI)] = true; /* see below */
     for (int i = 0; i < LENGTH_OF(rows); i++)
         is_named[kv_opcode_place(rows[i].opcode)] = true;
     for (int i = 0; i < LENGTH_OF(short_ones); i++)
         is_named[kv_opcode_place(short_ones[i])] = true;
-    for (uint32_t opcode = 0; opcode < 2 * KV_CALL_GET; opcode++)
+    for (uint32_t opcode = 0; opcode < 2 * KV_OP_GET; opcode++)
         ck_assert_msg(is_named[kv_opcode_place(opcode)], "opcode %u has no row", opcode);
 }
 END_TEST
@@ -189,51 +189,50 @@ static void copy_collections(void)
 }
 
 /* Returns the time of the call and its cost, and leaves the longest stretch in `longest_ns`. */
-static uint64_t measure(const struct kv_call *call)
+static uint64_t measure(const struct kv_op *op)
 {
     struct heard heard = { 0 };
     struct kv_cost cost;
     const uint64_t began_ns = breathed_ns = processor_ns();
 
     longest_ns = 0;
-    kv_call_cost(kv, call, NULL, &cost);
-    kv_call(kv, call, &(struct kv_listener){ hear, &heard });
+    kv_op_cost(kv, op, NULL, &cost);
+    kv_op_apply(kv, op, &(struct kv_listener){ hear, &heard });
     breathe(NULL);
     breathed_ns = 0;
-    ck_assert_msg(heard.first.type != KV_ANSWER_ERROR, "opcode %d fails", call->opcode);
+    ck_assert_msg(heard.first.type != KV_ANSWER_ERROR, "opcode %d fails", op->opcode);
     return processor_ns() - began_ns;
 }
 
 /* A transaction of calls that look at no key. */
-static struct kv_call make_transaction(void)
+static struct kv_op make_transaction(void)
 {
-    enum { CALLS = 100000, SIZE = 4 + KV_CALL_HEADER_SIZE };
+    enum { CALLS = 100000, SIZE = 4 + KV_OP_HEADER_SIZE };
     static uint8_t bytes[CALLS * SIZE];
 
     for (size_t i = 0; i < CALLS; i++)
-        kv_call_encode_argument(&(struct kv_call){ .opcode = KV_CALL_SET_UNIX_TIME },
-                                bytes + i * SIZE);
-    return (struct kv_call){ KV_CALL_TOGETHER, .count = CALLS, .arguments = bytes,
-                             .arguments_size = sizeof bytes };
+        kv_op_encode_argument(&(struct kv_op){ .opcode = KV_OP_SET_UNIX_TIME }, bytes + i * SIZE);
+    return (struct kv_op){ KV_OP_MULTI, .count = CALLS, .arguments = bytes,
+                           .arguments_size = sizeof bytes };
 }
 
 START_TEST(each_long_call_breathes)
 {
     open_large();
-    struct kv_call call = make(SAID(SMISMEMBER, "S {30000 m%"));
-    const uint64_t short_ns = measure(&call) / PARTS_OF_LOOKS;
+    struct kv_op op = make(SAID(SMISMEMBER, "S {30000 m%"));
+    const uint64_t short_ns = measure(&op) / PARTS_OF_LOOKS;
 
     for (int i = 0; i <= LENGTH_OF(rows); i++) {
         uint64_t all_ns = 0;
         bool breathes = false;
         for (int tries = 0; tries < TRIES && !breathes; tries++) {
             copy_collections();
-            call = i < LENGTH_OF(rows) ? make(&rows[i]) : make_transaction();
-            all_ns = measure(&call);
+            op = i < LENGTH_OF(rows) ? make(&rows[i]) : make_transaction();
+            all_ns = measure(&op);
             breathes = longest_ns <= all_ns / PARTS_OF_CALL || longest_ns <= short_ns;
         }
         ck_assert_msg(breathes, "row %d, opcode %d: no breath for %" PRIu64 " of %" PRIu64 " ns", i,
-                      call.opcode, longest_ns, all_ns);
+                      op.opcode, longest_ns, all_ns);
     }
     kv_free(kv);
 }

@@ -30,9 +30,9 @@ static void close_kv(struct kv *kv, struct counting *counting)
     ck_assert_uint_eq(counting->bytes, 0);
 }
 
-static struct kv_command command_of(enum kv_command_type type, const char *key)
+static struct kv_record command_of(enum kv_record_type type, const char *key)
 {
-    return (struct kv_command){
+    return (struct kv_record){
         .type = type,
         .key = (const uint8_t *)key,
         .key_size = (uint16_t)strlen(key),
@@ -41,7 +41,7 @@ static struct kv_command command_of(enum kv_command_type type, const char *key)
 
 static struct kv_result set(struct kv *kv, const char *key, const char *value, uint64_t ttl_ms)
 {
-    struct kv_command command = command_of(KV_SET, key);
+    struct kv_record command = command_of(KV_RECORD_SET, key);
     command.value = (const uint8_t *)value;
     command.value_size = (uint32_t)strlen(value);
     command.ttl_ms = ttl_ms;
@@ -52,7 +52,7 @@ static struct kv_result set(struct kv *kv, const char *key, const char *value, u
 
 static struct kv_result cas(struct kv *kv, const char *key, uint64_t compare)
 {
-    struct kv_command command = command_of(KV_CAS, key);
+    struct kv_record command = command_of(KV_RECORD_CAS, key);
     command.compare = compare;
     struct kv_result result;
     kv_apply_for(kv, &command, &result);
@@ -61,7 +61,7 @@ static struct kv_result cas(struct kv *kv, const char *key, uint64_t compare)
 
 static struct kv_result drop(struct kv *kv, const char *key)
 {
-    struct kv_command command = command_of(KV_DELETE, key);
+    struct kv_record command = command_of(KV_RECORD_DELETE, key);
     struct kv_result result;
     kv_apply_for(kv, &command, &result);
     return result;
@@ -358,9 +358,11 @@ static void let_go(void *context, void *keeper)
 /* Key and value one behind the other, as they stand in an entry. */
 static struct kv_result set_at(struct kv *kv, const uint8_t *bytes, uint32_t value_size)
 {
-    const struct kv_command command = {
-        .type = KV_SET, .key = bytes, .key_size = 1, .value = bytes + 1, .value_size = value_size
-    };
+    const struct kv_record command = { .type = KV_RECORD_SET,
+                                       .key = bytes,
+                                       .key_size = 1,
+                                       .value = bytes + 1,
+                                       .value_size = value_size };
     struct kv_result result;
     kv_apply_for(kv, &command, &result);
     return result;
@@ -420,11 +422,11 @@ START_TEST(large_values_are_kept_where_they_stand)
 }
 END_TEST
 
-static struct kv_call setting_bit(int64_t bit)
+static struct kv_op setting_bit(int64_t bit)
 {
     static const uint8_t key[] = { 1, 0, 0, 0, 'k' };
-    const struct kv_call call = {
-        .opcode = KV_CALL_SET_BIT,
+    const struct kv_op op = {
+        .opcode = KV_OP_SETBIT,
         .options = KV_IN_PARTS,
         .value_max = KV_VALUE_SIZE_MAX,
         .numbers = { bit, 1 },
@@ -432,8 +434,8 @@ static struct kv_call setting_bit(int64_t bit)
         .arguments = key,
         .arguments_size = sizeof(key),
     };
-    ck_assert(kv_call_is_proper(&call));
-    return call;
+    ck_assert(kv_op_is_valid(&op));
+    return op;
 }
 
 /* What is kept is also in the log, and on its way to clients. */
@@ -444,18 +446,18 @@ START_TEST(a_value_that_may_have_gone_is_counted_anew)
     struct counting counting = { .fill = 0xa5 };
     struct kv_allocator allocator = counting_allocator(&counting);
     struct kv *kv = kv_new(&allocator, hash_key);
-    const struct kv_call last_bit = setting_bit(8 * (int64_t)SIZE - 1);
-    struct kv_call rename = { .opcode = KV_CALL_RENAME };
+    const struct kv_op last_bit = setting_bit(8 * (int64_t)SIZE - 1);
+    struct kv_op rename = { .opcode = KV_OP_RENAME };
     struct kv_cost cost;
 
-    kv_call_add(&rename, (const uint8_t *)"k", 1);
-    kv_call_add(&rename, (const uint8_t *)"l", 1);
-    kv_call(kv, &last_bit, NULL);
-    kv_call_cost(kv, &last_bit, NULL, &cost);
+    kv_op_add(&rename, (const uint8_t *)"k", 1);
+    kv_op_add(&rename, (const uint8_t *)"l", 1);
+    kv_op_apply(kv, &last_bit, NULL);
+    kv_op_cost(kv, &last_bit, NULL, &cost);
     ck_assert_uint_lt(cost.grown, SIZE);
-    kv_call_cost(kv, &rename, NULL, &cost);
+    kv_op_cost(kv, &rename, NULL, &cost);
     const struct kv_in_flight pending = { cost.longest, cost.takes, .grown = cost.grown };
-    kv_call_cost(kv, &last_bit, &pending, &cost);
+    kv_op_cost(kv, &last_bit, &pending, &cost);
     ck_assert_uint_ge(cost.grown, SIZE);
     kv_free(kv);
 }
@@ -471,25 +473,25 @@ START_TEST(a_kept_value_is_copied_once_before_it_changes_in_place)
     struct kv *kv = kv_new(&allocator, hash_key);
     static uint8_t entry[2 * KV_KEPT_BYTES_MIN], before[sizeof(entry)];
     struct kv_value value;
-    const struct kv_call first_bit = setting_bit(0);
-    const struct kv_call longer = setting_bit(8 * (int64_t)sizeof(entry));
-    const struct kv_call longer_still = setting_bit(8 * (int64_t)sizeof(entry) + 8);
+    const struct kv_op first_bit = setting_bit(0);
+    const struct kv_op longer = setting_bit(8 * (int64_t)sizeof(entry));
+    const struct kv_op longer_still = setting_bit(8 * (int64_t)sizeof(entry) + 8);
 
     memset(entry, 'a', sizeof(entry));
     entry[0] = 'k';
     memcpy(before, entry, sizeof(entry));
     (void)set_at(kv, entry, sizeof(entry) - 1);
     ck_assert_int_eq(keeping.kept_count, 1);
-    kv_call(kv, &first_bit, NULL);
+    kv_op_apply(kv, &first_bit, NULL);
     ck_assert_int_eq(keeping.kept_count, 0);
     ck_assert(memcmp(entry, before, sizeof(entry)) == 0);
     ck_assert(get(kv, "k", &value));
     ck_assert_uint_eq(value.bytes[0], 'a' | 0x80);
 
-    kv_call(kv, &longer, NULL);
+    kv_op_apply(kv, &longer, NULL);
     ck_assert(get(kv, "k", &value));
     const uint8_t *bytes = value.bytes;
-    kv_call(kv, &longer_still, NULL); /* it has room to grow */
+    kv_op_apply(kv, &longer_still, NULL); /* it has room to grow */
     ck_assert(get(kv, "k", &value));
     ck_assert_ptr_eq(value.bytes, bytes);
     ck_assert_uint_eq(value.size, sizeof(entry) + 2);
@@ -513,8 +515,8 @@ START_TEST(the_digest_of_a_known_state_is_the_known_one)
     uint8_t binary[2048];
     for (size_t i = 0; i < sizeof(binary); i++)
         binary[i] = (uint8_t)i;
-    struct kv_command long_value = {
-        .type = KV_SET,
+    struct kv_record long_value = {
+        .type = KV_RECORD_SET,
         .key = (const uint8_t *)"{t}\0binary",
         .key_size = 10,
         .value = binary,
@@ -581,7 +583,7 @@ END_TEST
 START_TEST(a_command_of_no_type_stops)
 {
     struct counting counting = { .fill = 0xa5 };
-    struct kv_command command = { .type = (enum kv_command_type)9 };
+    struct kv_record command = { .type = (enum kv_record_type)9 };
     struct kv_result result;
     kv_apply_for(open_kv(&counting), &command, &result);
 }

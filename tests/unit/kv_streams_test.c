@@ -68,30 +68,30 @@ END_TEST
 
 /* -- Logs -------------------------------------------------------------------------------------- */
 
-static struct kv_call make(enum kv_opcode opcode, const struct kv_argument *arguments,
-                           uint32_t count, const int64_t *numbers)
+static struct kv_op make(enum kv_opcode opcode, const struct kv_argument *arguments, uint32_t count,
+                         const int64_t *numbers)
 {
     static uint8_t bytes[(2u << 20) + 4096];
-    struct kv_call call = {
+    struct kv_op op = {
         .opcode = opcode,
-        .options = opcode == KV_CALL_XTRIM ? KV_TO_GIVEN : 0,
+        .options = opcode == KV_OP_XTRIM ? KV_TO_GIVEN : 0,
         .value_max = sizeof bytes,
         .numbers = { numbers[0], numbers[1] },
         .count = count,
         .arguments = bytes,
     };
     for (uint32_t i = 0; i < count; i++)
-        call.arguments_size += kv_argument_encode(&arguments[i], bytes + call.arguments_size);
-    ck_assert(kv_call_is_proper(&call));
-    return call;
+        op.arguments_size += kv_argument_encode(&arguments[i], bytes + op.arguments_size);
+    ck_assert(kv_op_is_valid(&op));
+    return op;
 }
 
-static void call(struct kv *kv, enum kv_opcode opcode, const struct kv_argument *arguments,
-                 uint32_t count, const int64_t *numbers)
+static void op(struct kv *kv, enum kv_opcode opcode, const struct kv_argument *arguments,
+               uint32_t count, const int64_t *numbers)
 {
-    const struct kv_call made = make(opcode, arguments, count, numbers);
+    const struct kv_op made = make(opcode, arguments, count, numbers);
 
-    kv_call(kv, &made, NULL);
+    kv_op_apply(kv, &made, NULL);
 }
 
 /* Logs and snapshots outlive the program that wrote them. So these digests never change. */
@@ -122,14 +122,13 @@ START_TEST(a_log_means_the_same_for_ever)
         };
         bytes_store(id, 8, 1000 * i);
         kv_begin(kv, 1000 * i - 500);
-        call(kv, KV_CALL_XADD, add, 5, (int64_t[]){ 0, 0 });
+        op(kv, KV_OP_XADD, add, 5, (int64_t[]){ 0, 0 });
     }
     bytes_store(id, 8, 4000);
-    call(kv, KV_CALL_XDEL, (struct kv_argument[]){ BYTES("jobs"), { id, 16 } }, 2,
-         (int64_t[]){ 0, 0 });
+    op(kv, KV_OP_XDEL, (struct kv_argument[]){ BYTES("jobs"), { id, 16 } }, 2, (int64_t[]){ 0, 0 });
     if (pinned[_i].kept > 0)
-        call(kv, KV_CALL_XTRIM, (struct kv_argument[]){ BYTES("jobs"), BYTES("") }, 2,
-             (int64_t[]){ pinned[_i].kept, 0 });
+        op(kv, KV_OP_XTRIM, (struct kv_argument[]){ BYTES("jobs"), BYTES("") }, 2,
+           (int64_t[]){ pinned[_i].kept, 0 });
     ck_assert_msg(kv_digest(kv) == pinned[_i].digest, "%016" PRIx64, kv_digest(kv));
     kv_free(kv);
 }
@@ -153,10 +152,10 @@ static void note_first(void *context, const struct kv_answer *answer)
 static enum kv_answer_type read_group(struct kv *kv, const struct kv_argument *after)
 {
     const struct kv_argument arguments[] = { BYTES("jobs"), *after, BYTES("workers"), BYTES("me") };
-    const struct kv_call made = make(KV_CALL_XREADGROUP, arguments, 4, (int64_t[]){ 0, 0 });
+    const struct kv_op made = make(KV_OP_XREADGROUP, arguments, 4, (int64_t[]){ 0, 0 });
     enum kv_answer_type first = KV_ANSWER_OK;
 
-    kv_call(kv, &made, &(struct kv_listener){ .tell = note_first, .context = &first });
+    kv_op_apply(kv, &made, &(struct kv_listener){ .tell = note_first, .context = &first });
     return first;
 }
 
@@ -171,7 +170,7 @@ static void keep_number(void *context, const struct kv_answer *answer)
 static int64_t count_unread(const struct kv *kv, const struct kv_argument *group)
 {
     const struct kv_argument arguments[] = { BYTES("jobs"), *group };
-    const struct kv_call made = make(KV_CALL_XINFO, arguments, 2, (int64_t[]){ KV_INFO_UNREAD, 0 });
+    const struct kv_op made = make(KV_OP_XINFO, arguments, 2, (int64_t[]){ KV_INFO_UNREAD, 0 });
     int64_t number = 0;
 
     kv_ask(kv, &made, 0, &(struct kv_listener){ .tell = keep_number, .context = &number });
@@ -184,10 +183,10 @@ START_TEST(a_group_reads_the_highest_id_once)
     const struct kv_allocator allocator = counting_allocator(&counting);
     struct kv *kv = kv_new(&allocator, hash_key);
 
-    call(kv, KV_CALL_XADD,
-         (struct kv_argument[]){ BYTES("jobs"), HIGHEST, BYTES(""), BYTES("f"), BYTES("v") }, 5,
-         (int64_t[]){ 0, 0 });
-    call(kv, KV_CALL_XGROUP, (struct kv_argument[]){ GROUP, LOWEST }, 3, (int64_t[]){ 0, 0 });
+    op(kv, KV_OP_XADD,
+       (struct kv_argument[]){ BYTES("jobs"), HIGHEST, BYTES(""), BYTES("f"), BYTES("v") }, 5,
+       (int64_t[]){ 0, 0 });
+    op(kv, KV_OP_XGROUP, (struct kv_argument[]){ GROUP, LOWEST }, 3, (int64_t[]){ 0, 0 });
     ck_assert_int_eq(count_unread(kv, &(struct kv_argument)BYTES("others")), -1);
     ck_assert_int_eq(count_unread(kv, &(struct kv_argument)BYTES("workers")), 1);
     ck_assert_int_eq(read_group(kv, &(struct kv_argument)BYTES("")), KV_ANSWER_STREAMS);
@@ -223,19 +222,19 @@ START_TEST(a_backlog_is_given_in_parts)
     struct kv_cost cost;
 
     for (uint32_t i = 0; i < backlogs[_i].entries; i++)
-        call(kv, KV_CALL_XADD,
-             (struct kv_argument[]){
-                 BYTES("jobs"), BYTES(""), BYTES(""), BYTES("f"), { value, backlogs[_i].size } },
-             5, (int64_t[]){ 0, 0 });
-    call(kv, KV_CALL_XGROUP, (struct kv_argument[]){ GROUP, LOWEST }, 3, (int64_t[]){ 0, 0 });
+        op(kv, KV_OP_XADD,
+           (struct kv_argument[]){
+               BYTES("jobs"), BYTES(""), BYTES(""), BYTES("f"), { value, backlogs[_i].size } },
+           5, (int64_t[]){ 0, 0 });
+    op(kv, KV_OP_XGROUP, (struct kv_argument[]){ GROUP, LOWEST }, 3, (int64_t[]){ 0, 0 });
     for (int i = 0; i < 3; i++) {
         const struct kv_argument arguments[] = { BYTES("jobs"), BYTES(""), BYTES("workers"),
                                                  BYTES("me") };
-        const struct kv_call made = make(KV_CALL_XREADGROUP, arguments, 4, (int64_t[]){ 0, 0 });
+        const struct kv_op made = make(KV_OP_XREADGROUP, arguments, 4, (int64_t[]){ 0, 0 });
         uint32_t count = 0;
-        kv_call_cost(kv, &made, NULL, &cost);
+        kv_op_cost(kv, &made, NULL, &cost);
         ck_assert_uint_le(cost.work, 32u << 20);
-        kv_call(kv, &made, &(struct kv_listener){ .tell = count_entries, .context = &count });
+        kv_op_apply(kv, &made, &(struct kv_listener){ .tell = count_entries, .context = &count });
         ck_assert_uint_eq(count, backlogs[_i].given[i]);
     }
     kv_free(kv);
@@ -252,39 +251,33 @@ static const struct part {
     int64_t numbers[2];
     uint64_t told_max, work_max;
 } parts[] = {
-    { "XRANGE",
-      KV_CALL_XRANGE,
-      3,
-      { BYTES("jobs"), LOWEST, HIGHEST },
-      { 1000, 0 },
-      300000,
-      300000 },
-    { "XREAD", KV_CALL_XREAD, 2, { BYTES("jobs"), LOWEST }, { 1000, 0 }, 300000, 300000 },
+    { "XRANGE", KV_OP_XRANGE, 3, { BYTES("jobs"), LOWEST, HIGHEST }, { 1000, 0 }, 300000, 300000 },
+    { "XREAD", KV_OP_XREAD, 2, { BYTES("jobs"), LOWEST }, { 1000, 0 }, 300000, 300000 },
     { "XREADGROUP",
-      KV_CALL_XREADGROUP,
+      KV_OP_XREADGROUP,
       4,
       { BYTES("jobs"), BYTES(""), BYTES("workers"), BYTES("me") },
       { 500, 0 },
       200000,
       UINT64_MAX },
     { "XREADGROUP again",
-      KV_CALL_XREADGROUP,
+      KV_OP_XREADGROUP,
       4,
       { BYTES("jobs"), LOWEST, BYTES("workers"), BYTES("me") },
       { 10, 0 },
       10000,
       UINT64_MAX },
     { "XAUTOCLAIM",
-      KV_CALL_XAUTOCLAIM,
+      KV_OP_XAUTOCLAIM,
       4,
       { GROUP, BYTES("me"), LOWEST },
       { 0, 10 },
       40000,
       UINT64_MAX },
-    { "XINFO GROUPS", KV_CALL_XINFO, 1, { BYTES("jobs") }, { KV_INFO_GROUPS, 0 }, 10000, 10000 },
-    { "XPENDING", KV_CALL_XPENDING, 2, { GROUP }, { 0, 0 }, 600000, 600000 },
+    { "XINFO GROUPS", KV_OP_XINFO, 1, { BYTES("jobs") }, { KV_INFO_GROUPS, 0 }, 10000, 10000 },
+    { "XPENDING", KV_OP_XPENDING, 2, { GROUP }, { 0, 0 }, 600000, 600000 },
     { "XGROUP DELCONSUMER",
-      KV_CALL_XGROUP,
+      KV_OP_XGROUP,
       3,
       { GROUP, BYTES("other") },
       { KV_GROUP_DELETE_CONSUMER, 0 },
@@ -298,26 +291,26 @@ START_TEST(a_part_of_a_stream_costs_no_more_than_that)
     struct counting counting = { .fill = 0xa5 };
     const struct kv_allocator allocator = counting_allocator(&counting);
     struct kv *kv = kv_new(&allocator, hash_key);
-    struct kv_call made =
-        make(KV_CALL_SET, (struct kv_argument[]){ BYTES("long"), { value, sizeof value } }, 2,
+    struct kv_op made =
+        make(KV_OP_SET, (struct kv_argument[]){ BYTES("long"), { value, sizeof value } }, 2,
              (int64_t[]){ 0, 0 });
     struct kv_cost cost;
 
     made.value_max = sizeof value;
-    kv_call(kv, &made, NULL);
+    kv_op_apply(kv, &made, NULL);
     for (uint32_t i = 0; i < 5000; i++)
-        call(kv, KV_CALL_XADD,
-             (struct kv_argument[]){ BYTES("jobs"), BYTES(""), BYTES(""), BYTES("f"), BYTES("v") },
-             5, (int64_t[]){ 0, 0 });
-    call(kv, KV_CALL_XGROUP, (struct kv_argument[]){ GROUP, LOWEST }, 3, (int64_t[]){ 0, 0 });
-    call(kv, KV_CALL_XREADGROUP,
-         (struct kv_argument[]){ BYTES("jobs"), BYTES(""), BYTES("workers"), BYTES("me") }, 4,
-         (int64_t[]){ 4000, 0 });
+        op(kv, KV_OP_XADD,
+           (struct kv_argument[]){ BYTES("jobs"), BYTES(""), BYTES(""), BYTES("f"), BYTES("v") }, 5,
+           (int64_t[]){ 0, 0 });
+    op(kv, KV_OP_XGROUP, (struct kv_argument[]){ GROUP, LOWEST }, 3, (int64_t[]){ 0, 0 });
+    op(kv, KV_OP_XREADGROUP,
+       (struct kv_argument[]){ BYTES("jobs"), BYTES(""), BYTES("workers"), BYTES("me") }, 4,
+       (int64_t[]){ 4000, 0 });
     for (size_t i = 0; i < 2 * sizeof(parts) / sizeof(parts[0]); i++) {
         const struct part *part = &parts[i / 2];
         const struct kv_in_flight pending = { .longest = i % 2 * sizeof value };
         made = make(part->opcode, part->arguments, part->count, part->numbers);
-        kv_call_cost(kv, &made, &pending, &cost);
+        kv_op_cost(kv, &made, &pending, &cost);
         ck_assert_msg(cost.told <= part->told_max && cost.work <= part->work_max,
                       "%s tells %" PRIu64 " and works %" PRIu64, part->what, cost.told, cost.work);
     }
@@ -337,16 +330,15 @@ START_TEST(entries_under_way_are_no_work_for_each_reader)
     struct kv_cost cost;
 
     for (uint32_t i = 0; i < 100; i++) {
-        const struct kv_call made = make(KV_CALL_XREADGROUP, arguments, 4, (int64_t[]){ 1, 0 });
-        kv_call_cost(kv, &made, &pending, &cost);
+        const struct kv_op made = make(KV_OP_XREADGROUP, arguments, 4, (int64_t[]){ 1, 0 });
+        kv_op_cost(kv, &made, &pending, &cost);
         ck_assert_uint_ge(cost.told, pending.grown);
         ck_assert_uint_le(cost.work, 6000);
-        call(kv, KV_CALL_XADD,
-             (struct kv_argument[]){ BYTES("jobs"), BYTES(""), BYTES(""), BYTES("f"), BYTES("v") },
-             5, (int64_t[]){ 0, 0 });
+        op(kv, KV_OP_XADD,
+           (struct kv_argument[]){ BYTES("jobs"), BYTES(""), BYTES(""), BYTES("f"), BYTES("v") }, 5,
+           (int64_t[]){ 0, 0 });
         if (i == 50)
-            call(kv, KV_CALL_XGROUP, (struct kv_argument[]){ GROUP, LOWEST }, 3,
-                 (int64_t[]){ 0, 0 });
+            op(kv, KV_OP_XGROUP, (struct kv_argument[]){ GROUP, LOWEST }, 3, (int64_t[]){ 0, 0 });
     }
     kv_free(kv);
 }
@@ -362,23 +354,23 @@ START_TEST(consumers_take_no_more_memory_than_was_said)
     uint8_t name[300] = { 0 };
     uint64_t said = 0, before = 0;
 
-    call(kv, KV_CALL_XADD,
-         (struct kv_argument[]){ BYTES("jobs"), BYTES(""), BYTES(""), BYTES("f"), BYTES("v") }, 5,
-         (int64_t[]){ 0, 0 });
-    call(kv, KV_CALL_XGROUP, (struct kv_argument[]){ GROUP, LOWEST }, 3, (int64_t[]){ 0, 0 });
+    op(kv, KV_OP_XADD,
+       (struct kv_argument[]){ BYTES("jobs"), BYTES(""), BYTES(""), BYTES("f"), BYTES("v") }, 5,
+       (int64_t[]){ 0, 0 });
+    op(kv, KV_OP_XGROUP, (struct kv_argument[]){ GROUP, LOWEST }, 3, (int64_t[]){ 0, 0 });
     for (uint32_t i = 0; i < 1000; i++) {
         bytes_store(name, 4, i);
-        const struct kv_call made =
-            make(KV_CALL_XGROUP, (struct kv_argument[]){ GROUP, { name, sizeof name } }, 3,
+        const struct kv_op made =
+            make(KV_OP_XGROUP, (struct kv_argument[]){ GROUP, { name, sizeof name } }, 3,
                  (int64_t[]){ KV_GROUP_CREATE_CONSUMER, 0 });
         struct kv_cost cost;
         if (i == 500) {
             before = counting.bytes;
             said = 0;
         }
-        kv_call_cost(kv, &made, NULL, &cost);
+        kv_op_cost(kv, &made, NULL, &cost);
         said += cost.grown;
-        kv_call(kv, &made, NULL);
+        kv_op_apply(kv, &made, NULL);
     }
     ck_assert_uint_ge(counting.bytes - before, 500 * 2 * sizeof name);
     ck_assert_uint_ge(said, counting.bytes - before);

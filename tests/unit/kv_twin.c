@@ -374,19 +374,19 @@ static uint64_t value_hash_of(const struct twin *twin, const struct twin_item *i
 
 /* -- Against a store --------------------------------------------------------------------------- */
 
-struct kv_result twin_apply(struct twin *twin, int i, const struct kv_command *command)
+struct kv_result twin_apply(struct twin *twin, int i, const struct kv_record *command)
 {
     struct twin_item *item = &twin->items[i];
     bool alive = item->exists && !is_dead(twin, item);
-    if (command->type == KV_DELETE) {
+    if (command->type == KV_RECORD_DELETE) {
         if (!alive)
             return (struct kv_result){ .status = KV_NOT_FOUND };
         twin_forget(twin, i);
         return (struct kv_result){ .status = KV_OK };
     }
-    if (command->type == KV_CAS && alive && item->version != command->compare)
+    if (command->type == KV_RECORD_CAS && alive && item->version != command->compare)
         return (struct kv_result){ .status = KV_VERSION_DIFFERS, .version = item->version };
-    if (command->type == KV_CAS && !alive && command->compare != 0)
+    if (command->type == KV_RECORD_CAS && !alive && command->compare != 0)
         return (struct kv_result){ .status = KV_NOT_FOUND };
 
     uint64_t left = UINT64_MAX - 1 - twin->clock_ms;
@@ -557,15 +557,16 @@ void twin_check_scan(const struct twin *twin, const struct kv *kv)
     }
 }
 
-struct kv_command twin_any_command(struct twin *twin, int i)
+struct kv_record twin_any_command(struct twin *twin, int i)
 {
-    static const enum kv_command_type types[] = { KV_SET, KV_SET, KV_SET, KV_CAS, KV_DELETE };
-    struct kv_command command = {
+    static const enum kv_record_type types[] = { KV_RECORD_SET, KV_RECORD_SET, KV_RECORD_SET,
+                                                 KV_RECORD_CAS, KV_RECORD_DELETE };
+    struct kv_record command = {
         .type = types[twin_any(twin, 5)],
         .key = twin->keys[i].bytes,
         .key_size = twin->keys[i].size,
     };
-    if (command.type == KV_DELETE)
+    if (command.type == KV_RECORD_DELETE)
         return command;
     const struct twin_item *item = &twin->items[i];
     command.value_size = any_size(twin, twin_any(twin, 10) == 0 ? TWIN_VALUE_MAX : 1100);
@@ -577,7 +578,7 @@ struct kv_command twin_any_command(struct twin *twin, int i)
         command.ttl_ms = UINT64_MAX - twin_any(twin, 100);
     else if (ttl < 10)
         command.ttl_ms = 1 + twin_any(twin, 60);
-    if (command.type == KV_CAS) {
+    if (command.type == KV_RECORD_CAS) {
         uint32_t right = twin_any(twin, 4);
         command.compare = right == 0 ? 0 : item->version;
         if (right == 1)

@@ -62,7 +62,7 @@ void twin_end(struct twin *twin);
 uint64_t twin_any64(struct twin *twin);
 uint32_t twin_any(struct twin *twin, uint32_t below);
 /* For key i; the value is the caller's to free. */
-struct kv_command twin_any_command(struct twin *twin, int i);
+struct kv_record twin_any_command(struct twin *twin, int i);
 
 /* All that names a key by its number is about this database from now on. */
 void twin_use(struct twin *twin, uint32_t database);
@@ -94,7 +94,7 @@ void twin_splice(struct twin_list *list, uint32_t place, uint32_t removed,
 /* Which key of the pool it is; ends the test if it is none. */
 int twin_key_number(const struct twin *twin, const uint8_t *key, size_t key_size);
 
-struct kv_result twin_apply(struct twin *twin, int i, const struct kv_command *command);
+struct kv_result twin_apply(struct twin *twin, int i, const struct kv_record *command);
 
 /* The store says what the twin says; these abort the test if not. */
 void twin_check_get(const struct twin *twin, const struct kv *kv, int i); /* key i */

@@ -45,7 +45,7 @@ void heard_release(struct heard *heard)
 static bool when(const struct seen *seen, wide *expires_ms)
 {
     wide now = (wide)seen->twin->clock_ms + seen->twin->unix_ms;
-    wide then = seen->call->numbers[0];
+    wide then = seen->op->numbers[0];
     *expires_ms = 0;
     if (!has(seen, KV_AT_FROM_NOW | KV_AT_UNIX))
         return true;
@@ -62,7 +62,7 @@ static bool when(const struct seen *seen, wide *expires_ms)
 /* The same where only the future will do. */
 static bool when_later(const struct seen *seen, wide *expires_ms)
 {
-    bool is_past = has(seen, KV_AT_FROM_NOW | KV_AT_UNIX) && seen->call->numbers[0] <= 0;
+    bool is_past = has(seen, KV_AT_FROM_NOW | KV_AT_UNIX) && seen->op->numbers[0] <= 0;
     if (!is_past && when(seen, expires_ms))
         return true;
     say_error(seen->heard, KV_BAD_TIME);
@@ -87,7 +87,7 @@ bool twin_expires_later(const struct seen *seen, uint64_t *expires_ms)
 
 static bool too_long(const struct seen *seen, uint64_t size)
 {
-    if (size <= seen->call->value_max)
+    if (size <= seen->op->value_max)
         return false;
     say_error(seen->heard, KV_TOO_LONG);
     return true;
@@ -120,18 +120,18 @@ static void set(struct seen *seen)
 static void set_many(struct seen *seen)
 {
     bool exists = false;
-    for (uint32_t i = 0; i < seen->call->count; i += 2)
-        if (seen->arguments[i + 1].size > seen->call->value_max) {
+    for (uint32_t i = 0; i < seen->op->count; i += 2)
+        if (seen->arguments[i + 1].size > seen->op->value_max) {
             say_error(seen->heard, KV_TOO_LONG);
             return;
         }
-    for (uint32_t i = 0; i < seen->call->count; i += 2)
+    for (uint32_t i = 0; i < seen->op->count; i += 2)
         exists = exists || twin_alive(seen->twin, key_at(seen, i)) != NULL;
     if (has(seen, KV_IF_ABSENT) && exists) {
         say_number(seen->heard, 0);
         return;
     }
-    for (uint32_t i = 0; i < seen->call->count; i += 2)
+    for (uint32_t i = 0; i < seen->op->count; i += 2)
         twin_put(seen->twin, key_at(seen, i), seen->arguments[i + 1].bytes,
                  seen->arguments[i + 1].size, 0);
     if (has(seen, KV_IF_ABSENT))
@@ -145,7 +145,7 @@ static void delete_keys(struct seen *seen)
     int64_t deleted = 0;
     if (has(seen, KV_WITH_OLD))
         say_value(seen->heard, seen->item);
-    for (uint32_t i = 0; i < seen->call->count; i++)
+    for (uint32_t i = 0; i < seen->op->count; i++)
         if (twin_alive(seen->twin, key_at(seen, i)) != NULL) {
             twin_forget(seen->twin, key_at(seen, i));
             deleted++;
@@ -182,7 +182,7 @@ static void overwrite(struct seen *seen, int64_t offset, const struct kv_argumen
     static uint8_t made[KV_VALUE_SIZE_MAX / 64];
     wide end = (wide)offset + bytes->size;
     wide size = end > seen->size ? end : seen->size;
-    if (size > seen->call->value_max) {
+    if (size > seen->op->value_max) {
         say_error(seen->heard, KV_TOO_LONG);
         return;
     }
@@ -197,14 +197,14 @@ static void overwrite(struct seen *seen, int64_t offset, const struct kv_argumen
 static void set_bit(struct seen *seen)
 {
     static uint8_t made[KV_VALUE_SIZE_MAX / 64];
-    int64_t byte = seen->call->numbers[0] / 8;
-    uint8_t mask = (uint8_t)(128 >> seen->call->numbers[0] % 8);
+    int64_t byte = seen->op->numbers[0] / 8;
+    uint8_t mask = (uint8_t)(128 >> seen->op->numbers[0] % 8);
     int64_t size = byte < seen->size ? seen->size : byte + 1;
     if (too_long(seen, (uint64_t)size))
         return;
     memset(made, 0, (size_t)size);
     memcpy(made, seen->value, (size_t)seen->size);
-    bool was = (made[byte] & mask) != 0, wanted = seen->call->numbers[1] == 1;
+    bool was = (made[byte] & mask) != 0, wanted = seen->op->numbers[1] == 1;
     made[byte] = wanted ? made[byte] | mask : made[byte] & (uint8_t)~mask;
     if (was != wanted || size != seen->size)
         put_part(seen, made, (uint32_t)size, true);
@@ -220,14 +220,14 @@ static void combine_bits(struct seen *seen)
 {
     static uint8_t made[KV_VALUE_SIZE_MAX / 64];
     uint32_t size = 0;
-    for (uint32_t i = 1; i < seen->call->count; i++) {
+    for (uint32_t i = 1; i < seen->op->count; i++) {
         const struct twin_item *item = twin_alive(seen->twin, key_at(seen, i));
         size = item != NULL && item->value_size > size ? item->value_size : size;
     }
     if (too_long(seen, size))
         return;
     for (int64_t at = 0; at < (int64_t)size * 8; at++) {
-        uint32_t ones = 0, all = seen->call->count - 1;
+        uint32_t ones = 0, all = seen->op->count - 1;
         for (uint32_t i = 1; i <= all; i++) {
             const struct twin_item *item = twin_alive(seen->twin, key_at(seen, i));
             ones += item != NULL && bit_of(item->value, item->value_size, at);
@@ -235,7 +235,7 @@ static void combine_bits(struct seen *seen)
         const bool results[] = { ones == all, ones > 0, ones % 2 == 1, ones == 0 };
         uint8_t mask = (uint8_t)(128 >> at % 8);
         made[at / 8] =
-            results[seen->call->numbers[0]] ? made[at / 8] | mask : made[at / 8] & (uint8_t)~mask;
+            results[seen->op->numbers[0]] ? made[at / 8] | mask : made[at / 8] & (uint8_t)~mask;
     }
     if (size > 0)
         twin_put(seen->twin, seen->key, made, size, 0);
@@ -258,18 +258,18 @@ static void change_fields(struct seen *seen)
     static uint8_t made[KV_VALUE_SIZE_MAX / 64];
     int64_t size = seen->size;
     bool has_changed = false;
-    for (uint32_t i = 1; i < seen->call->count; i++) {
+    for (uint32_t i = 1; i < seen->op->count; i++) {
         struct kv_field field = field_at(seen, i);
         int64_t last = (int64_t)field.offset + field.bits - 1;
         if (field.action != KV_FIELD_GET && last / 8 >= size)
             size = last / 8 + 1;
     }
-    if (seen->call->opcode == KV_CALL_CHANGE_FIELDS && too_long(seen, (uint64_t)size))
+    if (seen->op->opcode == KV_OP_BITFIELD && too_long(seen, (uint64_t)size))
         return;
     memset(made, 0, (size_t)size);
     memcpy(made, seen->value, (size_t)seen->size);
-    say_array(seen->heard, seen->call->count - 1);
-    for (uint32_t i = 1; i < seen->call->count; i++) {
+    say_array(seen->heard, seen->op->count - 1);
+    for (uint32_t i = 1; i < seen->op->count; i++) {
         struct kv_field field = field_at(seen, i);
         int64_t first = (int64_t)field.offset, becomes;
         uint64_t was = field.is_signed && bit_of(made, size, first) ? UINT64_MAX : 0;
@@ -292,7 +292,7 @@ static void change_fields(struct seen *seen)
     }
     if (!has_changed && size == seen->size)
         return;
-    if ((seen->call->count - 1) * INT64_C(1024) <= seen->size)
+    if ((seen->op->count - 1) * INT64_C(1024) <= seen->size)
         put_part(seen, made, (uint32_t)size, true);
     else
         put(seen, made, (uint32_t)size);
@@ -318,7 +318,7 @@ static void add(struct seen *seen)
         say_error(seen->heard, KV_NOT_A_NUMBER);
         return;
     }
-    wide sum = (wide)number + seen->call->numbers[0];
+    wide sum = (wide)number + seen->op->numbers[0];
     if (sum > INT64_MAX || sum < INT64_MIN) {
         say_error(seen->heard, KV_OVERFLOW);
         return;
@@ -397,8 +397,8 @@ static void rename_key(struct seen *seen)
 /* To another database, or the same: `to` is where it goes. */
 static void copy_to(struct seen *seen, bool is_move)
 {
-    int64_t own = seen->call->database,
-            to = has(seen, KV_TO_GIVEN) || is_move ? seen->call->numbers[0] : own;
+    int64_t own = seen->op->database,
+            to = has(seen, KV_TO_GIVEN) || is_move ? seen->op->numbers[0] : own;
     int key = key_at(seen, 1);
     twin_use(seen->twin, (uint32_t)to);
     bool may = seen->item != NULL &&
@@ -414,8 +414,8 @@ static void copy_to(struct seen *seen, bool is_move)
 static void swap(struct seen *seen)
 {
     for (int i = 0; i < TWIN_KEYS; i++) {
-        struct twin_item *one = &seen->twin->databases[seen->call->numbers[0]][i];
-        struct twin_item *other = &seen->twin->databases[seen->call->numbers[1]][i];
+        struct twin_item *one = &seen->twin->databases[seen->op->numbers[0]][i];
+        struct twin_item *other = &seen->twin->databases[seen->op->numbers[1]][i];
         const struct twin_item was_one = *one;
         *one = *other;
         *other = was_one;
@@ -429,7 +429,7 @@ static void set_version(struct seen *seen)
     wide expires_ms;
     if (too_long(seen, seen->arguments[1].size) || !when_later(seen, &expires_ms))
         return;
-    if (version != (uint64_t)seen->call->numbers[1]) {
+    if (version != (uint64_t)seen->op->numbers[1]) {
         heard_tell(seen->heard, &(struct kv_answer){ .type = KV_ANSWER_ERROR,
                                                      .error = KV_OTHER_VERSION,
                                                      .number = (int64_t)version });
@@ -443,7 +443,7 @@ static void set_version(struct seen *seen)
 static void together(struct seen *seen)
 {
     uint32_t i = 0;
-    for (; i < 2 * seen->call->numbers[0]; i += 2) {
+    for (; i < 2 * seen->op->numbers[0]; i += 2) {
         const struct kv_argument *version = &seen->arguments[i + 1];
         twin_use(seen->twin, version->size == 9 ? version->bytes[8] : 0);
         const struct twin_item *item = twin_alive(seen->twin, key_at(seen, i));
@@ -452,10 +452,10 @@ static void together(struct seen *seen)
             return;
         }
     }
-    say_array(seen->heard, seen->call->count - i);
-    for (; i < seen->call->count; i++) {
-        struct kv_call inner;
-        ck_assert(kv_call_decode(seen->arguments[i].bytes, seen->arguments[i].size, &inner));
+    say_array(seen->heard, seen->op->count - i);
+    for (; i < seen->op->count; i++) {
+        struct kv_op inner;
+        ck_assert(kv_op_decode(seen->arguments[i].bytes, seen->arguments[i].size, &inner));
         twin_call(seen->twin, &inner, seen->heard);
     }
 }
@@ -465,8 +465,8 @@ static void together(struct seen *seen)
 /* Redis's own steps, in its order. False: the range is empty. */
 static bool range(const struct seen *seen, int64_t size, bool is_strict, int64_t *from, int64_t *to)
 {
-    *from = seen->call->numbers[0];
-    *to = seen->call->numbers[1];
+    *from = seen->op->numbers[0];
+    *to = seen->op->numbers[1];
     if (is_strict && *from < 0 && *to < 0 && *from > *to)
         return false;
     if (*from < 0)
@@ -557,17 +557,17 @@ static void get_version(struct seen *seen)
 static void each_key(struct seen *seen, enum kv_opcode opcode)
 {
     int64_t there = 0;
-    if (opcode != KV_CALL_EXISTS)
-        say_array(seen->heard, seen->call->count);
-    for (uint32_t i = 0; i < seen->call->count; i++) {
+    if (opcode != KV_OP_EXISTS)
+        say_array(seen->heard, seen->op->count);
+    for (uint32_t i = 0; i < seen->op->count; i++) {
         const struct twin_item *item = twin_alive(seen->twin, key_at(seen, i));
         there += item != NULL;
-        if (opcode == KV_CALL_GET_MANY)
+        if (opcode == KV_OP_MGET)
             say_value(seen->heard, item);
-        else if (opcode == KV_CALL_VERSION)
+        else if (opcode == KV_OP_WATCH)
             say_number(seen->heard, item != NULL ? (int64_t)item->version : 0);
     }
-    if (opcode == KV_CALL_EXISTS)
+    if (opcode == KV_OP_EXISTS)
         say_number(seen->heard, there);
 }
 
@@ -580,7 +580,7 @@ static void common(struct seen *seen)
     if ((a.size + UINT64_C(1)) * (b.size + UINT64_C(1)) > 262144)
         say_error(seen->heard, KV_TOO_LONG);
     else
-        naive_common(&a, &b, seen->call->numbers[0], (enum kv_common)seen->call->numbers[1],
+        naive_common(&a, &b, seen->op->numbers[0], (enum kv_common)seen->op->numbers[1],
                      seen->heard);
 }
 
@@ -598,117 +598,117 @@ static const struct {
     uint32_t weight;
     const char *types;
 } kinds[] = {
-    { KV_CALL_SET, "kv", 12, "s-" },
-    { KV_CALL_SET_MANY, "kv+", 5, "" },
-    { KV_CALL_DELETE, "k+", 3, "s" },
-    { KV_CALL_APPEND, "kv", 5, "s-" },
-    { KV_CALL_SET_RANGE, "kv", 4, "s-" },
-    { KV_CALL_ADD, "k", 6, "s" },
-    { KV_CALL_EXPIRE, "k", 8, "" },
-    { KV_CALL_PERSIST, "k", 2, "" },
-    { KV_CALL_GET_EXPIRE, "k", 4, "s" },
-    { KV_CALL_RENAME, "kk", 3, "" },
-    { KV_CALL_COPY, "kk", 5, "" },
-    { KV_CALL_MOVE, "kk", 4, "" },
-    { KV_CALL_PUBLISH, "bv", 1, "" },
-    { KV_CALL_SWAP, "", 1, "" },
-    { KV_CALL_SET_BIT, "k", 5, "s" },
-    { KV_CALL_SET_VERSION, "kv", 4, "" },
-    { KV_CALL_SET_UNIX_TIME, "", 1, "" },
-    { KV_CALL_HSET, "kev2", 30, "h-" },
-    { KV_CALL_HDEL, "ke*", 8, "h-" },
-    { KV_CALL_HINCRBY, "ke", 5, "h-" },
-    { KV_CALL_SADD, "ke*", 30, "m-" },
-    { KV_CALL_SREM, "ke*", 8, "m-" },
-    { KV_CALL_SPOP, "k", 5, "m" },
-    { KV_CALL_SMOVE, "kke", 5, "mm-" },
-    { KV_CALL_SSTORE, "kk*", 5, "?m" },
-    { KV_CALL_LPUSH, "ke*", 30, "l-" },
-    { KV_CALL_LPOP, "k", 6, "l" },
-    { KV_CALL_LMPOP, "k*", 3, "l" },
-    { KV_CALL_LMOVE, "kk", 5, "l" },
-    { KV_CALL_LSET, "ke", 5, "l-" },
-    { KV_CALL_LINSERT, "kee", 5, "l-" },
-    { KV_CALL_LREM, "ke", 5, "l-" },
-    { KV_CALL_LTRIM, "k", 2, "l" },
-    { KV_CALL_ZADD, "kce2", 35, "z-" },
-    { KV_CALL_ZREM, "ke*", 6, "z-" },
-    { KV_CALL_ZPOP, "k", 4, "z" },
-    { KV_CALL_ZMPOP, "k*", 2, "z" },
-    { KV_CALL_ZREMRANGE, "k00", 1, "z-" },
-    { KV_CALL_ZREMRANGE, "kii", 2, "z-" },
-    { KV_CALL_ZRANGESTORE, "kk00", 2, "?z-" },
-    { KV_CALL_ZRANGESTORE, "kkii", 2, "?z-" },
-    { KV_CALL_ZSTORE, "k0kc2", 3, "y" },
-    { KV_CALL_XADD, "katev2", 40, "x-" },
-    { KV_CALL_XTRIM, "kt", 3, "x-" },
-    { KV_CALL_XDEL, "kd*", 8, "x-" },
-    { KV_CALL_XSETID, "kdt", 3, "x-" },
-    { KV_CALL_XGROUP, "kGt", 12, "x-" },
-    { KV_CALL_XGROUP, "kGC", 6, "x-" },
-    { KV_CALL_XREADGROUP, "ktGC+", 25, "w" },
-    { KV_CALL_XACK, "kGd*", 6, "x-" },
-    { KV_CALL_XCLAIM, "kGCsd*", 8, "x-" },
-    { KV_CALL_XAUTOCLAIM, "kGCd", 6, "x-" },
-    { KV_CALL_GET, "k", 2, "s" },
-    { KV_CALL_GET_MANY, "k+", 2, "" },
-    { KV_CALL_LENGTH, "k", 1, "s" },
-    { KV_CALL_GET_RANGE, "k", 4, "s" },
-    { KV_CALL_EXISTS, "k+", 2, "" },
-    { KV_CALL_EXPIRY, "k", 4, "" },
-    { KV_CALL_TYPE, "k", 1, "" },
-    { KV_CALL_GET_BIT, "k", 2, "s" },
-    { KV_CALL_COUNT_BITS, "k", 4, "s" },
-    { KV_CALL_FIND_BIT, "kb", 6, "s-" },
-    { KV_CALL_KEYS, "", 1, "" },
-    { KV_CALL_VERSION, "k+", 1, "" },
-    { KV_CALL_GET_VERSION, "k", 2, "s" },
-    { KV_CALL_COMBINE_BITS, "kk*", 3, "?s" },
-    { KV_CALL_CHANGE_FIELDS, "kf*", 6, "s-" },
-    { KV_CALL_GET_FIELDS, "kg*", 2, "s-" },
-    { KV_CALL_ENCODING, "k", 1, "" },
-    { KV_CALL_COMMON, "kk", 3, "s" },
-    { KV_CALL_HGET, "ke", 2, "h-" },
-    { KV_CALL_HMGET, "ke*", 2, "h-" },
-    { KV_CALL_HGETALL, "k", 3, "h" },
-    { KV_CALL_HLEN, "k", 1, "h" },
-    { KV_CALL_HSTRLEN, "ke", 1, "h-" },
-    { KV_CALL_HEXISTS, "ke", 1, "h-" },
-    { KV_CALL_HRANDFIELD, "k", 3, "h" },
-    { KV_CALL_HSCAN, "k", 3, "h" },
-    { KV_CALL_SISMEMBER, "ke", 1, "m-" },
-    { KV_CALL_SMISMEMBER, "ke*", 2, "m-" },
-    { KV_CALL_SMEMBERS, "k", 2, "m" },
-    { KV_CALL_SCARD, "k", 1, "m" },
-    { KV_CALL_SRANDMEMBER, "k", 3, "m" },
-    { KV_CALL_SSCAN, "k", 3, "m" },
-    { KV_CALL_SCOMBINE, "k*", 3, "m" },
-    { KV_CALL_SINTERCARD, "k*", 2, "m" },
-    { KV_CALL_LLEN, "k", 1, "l" },
-    { KV_CALL_LINDEX, "k", 2, "l" },
-    { KV_CALL_LRANGE, "k", 4, "l" },
-    { KV_CALL_LPOS, "ke", 4, "l-" },
-    { KV_CALL_LPOS, "ken", 2, "l-" },
-    { KV_CALL_ZCARD, "k", 1, "z" },
-    { KV_CALL_ZSCORE, "ke", 2, "z-" },
-    { KV_CALL_ZMSCORE, "ke*", 2, "z-" },
-    { KV_CALL_ZRANK, "ke", 3, "z-" },
-    { KV_CALL_ZCOUNT, "kii", 2, "z-" },
-    { KV_CALL_ZCOUNT, "koo", 2, "z-" },
-    { KV_CALL_ZRANGE, "k00", 4, "z-" },
-    { KV_CALL_ZRANGE, "kii", 4, "z-" },
-    { KV_CALL_ZRANGE, "koo", 4, "z-" },
-    { KV_CALL_ZRANDMEMBER, "k", 3, "z" },
-    { KV_CALL_ZSCAN, "k", 3, "z" },
-    { KV_CALL_ZCOMBINE, "kc2", 3, "y" },
-    { KV_CALL_ZINTERCARD, "k*", 2, "y" },
-    { KV_CALL_XLEN, "k", 1, "x" },
-    { KV_CALL_XRANGE, "kdd", 6, "x-" },
-    { KV_CALL_XREAD, "kr2", 5, "w" },
-    { KV_CALL_XINFO, "k", 3, "x" },
-    { KV_CALL_XPENDING, "kG", 3, "x-" },
-    { KV_CALL_XPENDING, "kGdd", 4, "x-" },
-    { KV_CALL_XPENDING, "kGddC", 4, "x-" },
+    { KV_OP_SET, "kv", 12, "s-" },
+    { KV_OP_MSET, "kv+", 5, "" },
+    { KV_OP_DEL, "k+", 3, "s" },
+    { KV_OP_APPEND, "kv", 5, "s-" },
+    { KV_OP_SETRANGE, "kv", 4, "s-" },
+    { KV_OP_INCRBY, "k", 6, "s" },
+    { KV_OP_EXPIRE, "k", 8, "" },
+    { KV_OP_PERSIST, "k", 2, "" },
+    { KV_OP_GETEX, "k", 4, "s" },
+    { KV_OP_RENAME, "kk", 3, "" },
+    { KV_OP_COPY, "kk", 5, "" },
+    { KV_OP_MOVE, "kk", 4, "" },
+    { KV_OP_PUBLISH, "bv", 1, "" },
+    { KV_OP_SWAPDB, "", 1, "" },
+    { KV_OP_SETBIT, "k", 5, "s" },
+    { KV_OP_CAS, "kv", 4, "" },
+    { KV_OP_SET_UNIX_TIME, "", 1, "" },
+    { KV_OP_HSET, "kev2", 30, "h-" },
+    { KV_OP_HDEL, "ke*", 8, "h-" },
+    { KV_OP_HINCRBY, "ke", 5, "h-" },
+    { KV_OP_SADD, "ke*", 30, "m-" },
+    { KV_OP_SREM, "ke*", 8, "m-" },
+    { KV_OP_SPOP, "k", 5, "m" },
+    { KV_OP_SMOVE, "kke", 5, "mm-" },
+    { KV_OP_SSTORE, "kk*", 5, "?m" },
+    { KV_OP_LPUSH, "ke*", 30, "l-" },
+    { KV_OP_LPOP, "k", 6, "l" },
+    { KV_OP_LMPOP, "k*", 3, "l" },
+    { KV_OP_LMOVE, "kk", 5, "l" },
+    { KV_OP_LSET, "ke", 5, "l-" },
+    { KV_OP_LINSERT, "kee", 5, "l-" },
+    { KV_OP_LREM, "ke", 5, "l-" },
+    { KV_OP_LTRIM, "k", 2, "l" },
+    { KV_OP_ZADD, "kce2", 35, "z-" },
+    { KV_OP_ZREM, "ke*", 6, "z-" },
+    { KV_OP_ZPOP, "k", 4, "z" },
+    { KV_OP_ZMPOP, "k*", 2, "z" },
+    { KV_OP_ZREMRANGE, "k00", 1, "z-" },
+    { KV_OP_ZREMRANGE, "kii", 2, "z-" },
+    { KV_OP_ZRANGESTORE, "kk00", 2, "?z-" },
+    { KV_OP_ZRANGESTORE, "kkii", 2, "?z-" },
+    { KV_OP_ZSTORE, "k0kc2", 3, "y" },
+    { KV_OP_XADD, "katev2", 40, "x-" },
+    { KV_OP_XTRIM, "kt", 3, "x-" },
+    { KV_OP_XDEL, "kd*", 8, "x-" },
+    { KV_OP_XSETID, "kdt", 3, "x-" },
+    { KV_OP_XGROUP, "kGt", 12, "x-" },
+    { KV_OP_XGROUP, "kGC", 6, "x-" },
+    { KV_OP_XREADGROUP, "ktGC+", 25, "w" },
+    { KV_OP_XACK, "kGd*", 6, "x-" },
+    { KV_OP_XCLAIM, "kGCsd*", 8, "x-" },
+    { KV_OP_XAUTOCLAIM, "kGCd", 6, "x-" },
+    { KV_OP_GET, "k", 2, "s" },
+    { KV_OP_MGET, "k+", 2, "" },
+    { KV_OP_STRLEN, "k", 1, "s" },
+    { KV_OP_GETRANGE, "k", 4, "s" },
+    { KV_OP_EXISTS, "k+", 2, "" },
+    { KV_OP_TTL, "k", 4, "" },
+    { KV_OP_TYPE, "k", 1, "" },
+    { KV_OP_GETBIT, "k", 2, "s" },
+    { KV_OP_BITCOUNT, "k", 4, "s" },
+    { KV_OP_BITPOS, "kb", 6, "s-" },
+    { KV_OP_DBSIZE, "", 1, "" },
+    { KV_OP_WATCH, "k+", 1, "" },
+    { KV_OP_GET_VERSION, "k", 2, "s" },
+    { KV_OP_BITOP, "kk*", 3, "?s" },
+    { KV_OP_BITFIELD, "kf*", 6, "s-" },
+    { KV_OP_BITFIELD_RO, "kg*", 2, "s-" },
+    { KV_OP_OBJECT_ENCODING, "k", 1, "" },
+    { KV_OP_LCS, "kk", 3, "s" },
+    { KV_OP_HGET, "ke", 2, "h-" },
+    { KV_OP_HMGET, "ke*", 2, "h-" },
+    { KV_OP_HGETALL, "k", 3, "h" },
+    { KV_OP_HLEN, "k", 1, "h" },
+    { KV_OP_HSTRLEN, "ke", 1, "h-" },
+    { KV_OP_HEXISTS, "ke", 1, "h-" },
+    { KV_OP_HRANDFIELD, "k", 3, "h" },
+    { KV_OP_HSCAN, "k", 3, "h" },
+    { KV_OP_SISMEMBER, "ke", 1, "m-" },
+    { KV_OP_SMISMEMBER, "ke*", 2, "m-" },
+    { KV_OP_SMEMBERS, "k", 2, "m" },
+    { KV_OP_SCARD, "k", 1, "m" },
+    { KV_OP_SRANDMEMBER, "k", 3, "m" },
+    { KV_OP_SSCAN, "k", 3, "m" },
+    { KV_OP_SCOMBINE, "k*", 3, "m" },
+    { KV_OP_SINTERCARD, "k*", 2, "m" },
+    { KV_OP_LLEN, "k", 1, "l" },
+    { KV_OP_LINDEX, "k", 2, "l" },
+    { KV_OP_LRANGE, "k", 4, "l" },
+    { KV_OP_LPOS, "ke", 4, "l-" },
+    { KV_OP_LPOS, "ken", 2, "l-" },
+    { KV_OP_ZCARD, "k", 1, "z" },
+    { KV_OP_ZSCORE, "ke", 2, "z-" },
+    { KV_OP_ZMSCORE, "ke*", 2, "z-" },
+    { KV_OP_ZRANK, "ke", 3, "z-" },
+    { KV_OP_ZCOUNT, "kii", 2, "z-" },
+    { KV_OP_ZCOUNT, "koo", 2, "z-" },
+    { KV_OP_ZRANGE, "k00", 4, "z-" },
+    { KV_OP_ZRANGE, "kii", 4, "z-" },
+    { KV_OP_ZRANGE, "koo", 4, "z-" },
+    { KV_OP_ZRANDMEMBER, "k", 3, "z" },
+    { KV_OP_ZSCAN, "k", 3, "z" },
+    { KV_OP_ZCOMBINE, "kc2", 3, "y" },
+    { KV_OP_ZINTERCARD, "k*", 2, "y" },
+    { KV_OP_XLEN, "k", 1, "x" },
+    { KV_OP_XRANGE, "kdd", 6, "x-" },
+    { KV_OP_XREAD, "kr2", 5, "w" },
+    { KV_OP_XINFO, "k", 3, "x" },
+    { KV_OP_XPENDING, "kG", 3, "x-" },
+    { KV_OP_XPENDING, "kGdd", 4, "x-" },
+    { KV_OP_XPENDING, "kGddC", 4, "x-" },
 };
 #define KINDS (sizeof(kinds) / sizeof(kinds[0]))
 
@@ -727,7 +727,7 @@ static void clear(struct seen *seen)
     for (uint32_t d = 0; d < TWIN_DATABASES; d++) {
         twin_use(seen->twin, d);
         for (int i = 0; i < TWIN_KEYS; i++)
-            if (seen->call->numbers[0] == 1 || d == seen->call->database)
+            if (seen->op->numbers[0] == 1 || d == seen->op->database)
                 twin_forget(seen->twin, i);
     }
     say(seen->heard, KV_ANSWER_OK);
@@ -737,7 +737,7 @@ static void publish(struct seen *seen)
 {
     const struct kv_argument *channel = &seen->arguments[0];
     heard_tell(seen->heard, &(struct kv_answer){ .type = KV_ANSWER_NUMBER,
-                                                 .number = seen->call->numbers[0],
+                                                 .number = seen->op->numbers[0],
                                                  .bytes = channel->bytes,
                                                  .size = channel->size });
 }
@@ -752,52 +752,52 @@ static void count_keys(struct seen *seen)
 
 static bool change(struct seen *seen)
 {
-    switch (seen->call->opcode) {
-    case KV_CALL_SET:
+    switch (seen->op->opcode) {
+    case KV_OP_SET:
         return set(seen), true;
-    case KV_CALL_SET_MANY:
+    case KV_OP_MSET:
         return set_many(seen), true;
-    case KV_CALL_DELETE:
+    case KV_OP_DEL:
         return delete_keys(seen), true;
-    case KV_CALL_APPEND:
+    case KV_OP_APPEND:
         return overwrite(seen, seen->size, &seen->arguments[1]), true;
-    case KV_CALL_SET_RANGE:
+    case KV_OP_SETRANGE:
         if (seen->arguments[1].size == 0)
             return say_number(seen->heard, seen->size), true;
-        return overwrite(seen, seen->call->numbers[0], &seen->arguments[1]), true;
-    case KV_CALL_ADD:
+        return overwrite(seen, seen->op->numbers[0], &seen->arguments[1]), true;
+    case KV_OP_INCRBY:
         return add(seen), true;
-    case KV_CALL_EXPIRE:
+    case KV_OP_EXPIRE:
         return expire(seen), true;
-    case KV_CALL_PERSIST:
+    case KV_OP_PERSIST:
         return persist(seen), true;
-    case KV_CALL_GET_EXPIRE:
+    case KV_OP_GETEX:
         return get_expire(seen), true;
-    case KV_CALL_RENAME:
+    case KV_OP_RENAME:
         return rename_key(seen), true;
-    case KV_CALL_COPY:
+    case KV_OP_COPY:
         return copy_to(seen, false), true;
-    case KV_CALL_MOVE:
+    case KV_OP_MOVE:
         return copy_to(seen, true), true;
-    case KV_CALL_SWAP:
+    case KV_OP_SWAPDB:
         return swap(seen), true;
-    case KV_CALL_SET_BIT:
+    case KV_OP_SETBIT:
         return set_bit(seen), true;
-    case KV_CALL_COMBINE_BITS:
+    case KV_OP_BITOP:
         return combine_bits(seen), true;
-    case KV_CALL_CHANGE_FIELDS:
-    case KV_CALL_GET_FIELDS:
+    case KV_OP_BITFIELD:
+    case KV_OP_BITFIELD_RO:
         return change_fields(seen), true;
-    case KV_CALL_CLEAR:
+    case KV_OP_FLUSHDB:
         return clear(seen), true;
-    case KV_CALL_SET_VERSION:
+    case KV_OP_CAS:
         return set_version(seen), true;
-    case KV_CALL_TOGETHER:
+    case KV_OP_MULTI:
         return together(seen), true;
-    case KV_CALL_SET_UNIX_TIME:
-        seen->twin->unix_ms = seen->call->numbers[0];
+    case KV_OP_SET_UNIX_TIME:
+        seen->twin->unix_ms = seen->op->numbers[0];
         return say(seen->heard, KV_ANSWER_OK), true;
-    case KV_CALL_PUBLISH:
+    case KV_OP_PUBLISH:
         return publish(seen), true;
     default:
         return false;
@@ -807,28 +807,28 @@ static bool change(struct seen *seen)
 static void read_it(struct seen *seen)
 {
     int64_t from, to;
-    switch (seen->call->opcode) {
-    case KV_CALL_GET:
+    switch (seen->op->opcode) {
+    case KV_OP_GET:
         say_value(seen->heard, seen->item);
         return;
-    case KV_CALL_GET_MANY:
-    case KV_CALL_EXISTS:
-    case KV_CALL_VERSION:
-        each_key(seen, seen->call->opcode);
+    case KV_OP_MGET:
+    case KV_OP_EXISTS:
+    case KV_OP_WATCH:
+        each_key(seen, seen->op->opcode);
         return;
-    case KV_CALL_LENGTH:
+    case KV_OP_STRLEN:
         say_number(seen->heard, seen->size);
         return;
-    case KV_CALL_GET_RANGE:
+    case KV_OP_GETRANGE:
         if (range(seen, seen->size, true, &from, &to))
             say_bytes(seen->heard, KV_ANSWER_BYTES, seen->value + from, (size_t)(to - from + 1));
         else
             say_bytes(seen->heard, KV_ANSWER_BYTES, "", 0);
         return;
-    case KV_CALL_EXPIRY:
+    case KV_OP_TTL:
         expiry(seen);
         return;
-    case KV_CALL_TYPE:
+    case KV_OP_TYPE:
         say_word(seen->heard, KV_ANSWER_WORD,
                  seen->item == NULL                       ? "none"
                  : seen->item->type == KV_TYPE_HASH       ? "hash"
@@ -838,22 +838,22 @@ static void read_it(struct seen *seen)
                  : seen->item->type == KV_TYPE_STREAM     ? "stream"
                                                           : "string");
         return;
-    case KV_CALL_GET_BIT:
-        say_number(seen->heard, bit(seen, seen->call->numbers[0]));
+    case KV_OP_GETBIT:
+        say_number(seen->heard, bit(seen, seen->op->numbers[0]));
         return;
-    case KV_CALL_COUNT_BITS:
+    case KV_OP_BITCOUNT:
         count_bits(seen);
         return;
-    case KV_CALL_FIND_BIT:
+    case KV_OP_BITPOS:
         find_bit(seen);
         return;
-    case KV_CALL_KEYS:
+    case KV_OP_DBSIZE:
         count_keys(seen);
         return;
-    case KV_CALL_GET_VERSION:
+    case KV_OP_GET_VERSION:
         get_version(seen);
         return;
-    case KV_CALL_ENCODING:
+    case KV_OP_OBJECT_ENCODING:
         if (seen->item == NULL)
             say(seen->heard, KV_ANSWER_NULL);
         else if (seen->item->type == KV_TYPE_STREAM)
@@ -869,24 +869,24 @@ static void read_it(struct seen *seen)
         else
             say_word(seen->heard, KV_ANSWER_BYTES, seen->size > 44 ? "raw" : "embstr");
         return;
-    case KV_CALL_COMMON:
+    case KV_OP_LCS:
         common(seen);
         return;
     default:
-        ck_abort_msg("opcode %d", seen->call->opcode);
+        ck_abort_msg("opcode %d", seen->op->opcode);
     }
 }
 
 static bool has_wrong_type(const struct seen *seen)
 {
-    const enum kv_opcode opcode = seen->call->opcode;
+    const enum kv_opcode opcode = seen->op->opcode;
     const char *types = types_of(opcode);
-    bool needs_old = opcode == KV_CALL_SET || opcode == KV_CALL_DELETE;
-    bool is_of_one = opcode == KV_CALL_LMPOP || opcode == KV_CALL_ZMPOP; /* that exists */
-    bool needs_first = opcode == KV_CALL_SMOVE || opcode == KV_CALL_LMOVE;
+    bool needs_old = opcode == KV_OP_SET || opcode == KV_OP_DEL;
+    bool is_of_one = opcode == KV_OP_LMPOP || opcode == KV_OP_ZMPOP; /* that exists */
+    bool needs_first = opcode == KV_OP_SMOVE || opcode == KV_OP_LMOVE;
     if (needs_old && !has(seen, KV_WITH_OLD))
         return false;
-    for (uint32_t i = 0; *types != '\0' && i < seen->call->count; i++) {
+    for (uint32_t i = 0; *types != '\0' && i < seen->op->count; i++) {
         char type = *types;
         types += types[1] != '\0';
         if (type == '-')
@@ -906,15 +906,15 @@ static bool has_wrong_type(const struct seen *seen)
     return false;
 }
 
-void twin_call(struct twin *twin, const struct kv_call *call, struct heard *heard)
+void twin_call(struct twin *twin, const struct kv_op *op, struct heard *heard)
 {
-    struct seen seen = { .twin = twin, .call = call, .heard = heard, .value = (uint8_t *)"" };
+    struct seen seen = { .twin = twin, .op = op, .heard = heard, .value = (uint8_t *)"" };
     size_t offset = 0;
-    ck_assert_uint_le(call->count, ARGUMENTS_MAX);
-    twin_use(twin, call->database);
-    for (uint32_t i = 0; kv_call_next(call, &offset, &seen.arguments[i]); i++)
+    ck_assert_uint_le(op->count, ARGUMENTS_MAX);
+    twin_use(twin, op->database);
+    for (uint32_t i = 0; kv_op_next(op, &offset, &seen.arguments[i]); i++)
         ;
-    if (call->count > 0 && call->opcode != KV_CALL_TOGETHER && call->opcode != KV_CALL_PUBLISH) {
+    if (op->count > 0 && op->opcode != KV_OP_MULTI && op->opcode != KV_OP_PUBLISH) {
         seen.key = key_at(&seen, 0);
         seen.item = twin_alive(twin, seen.key);
     }
@@ -1041,14 +1041,14 @@ static struct kv_argument any_field(struct twin *twin, uint32_t actions, uint8_t
 }
 
 static size_t add_arguments(struct twin *twin, const char *kind, const char *types,
-                            struct kv_call *call, uint8_t *bytes)
+                            struct kv_op *op, uint8_t *bytes)
 {
     static uint8_t room[VALUE_MAX + 1];
     size_t size = 0;
     for (const char *at = kind; *at != '\0'; at++) {
         struct kv_argument argument = { room, 1 };
         if (*at == '+' || *at == '*' || *at == '2') {
-            if (call->count < 8 && twin_any(twin, *at == '+' ? 2 : 4) > 0)
+            if (op->count < 8 && twin_any(twin, *at == '+' ? 2 : 4) > 0)
                 at = *at == '+' ? kind - 1 : at - (*at == '*' ? 2 : 3);
             continue;
         }
@@ -1081,55 +1081,53 @@ static size_t add_arguments(struct twin *twin, const char *kind, const char *typ
             argument = any_field(twin, *at == 'f' ? 3 : 1, room);
         }
         size += kv_argument_encode(&argument, bytes + size);
-        call->count++;
+        op->count++;
     }
     return size;
 }
 
 /* Numbers and options are tried until they are proper: rarely with many, or none would be. */
-static void choose_rest(struct twin *twin, struct kv_call *call)
+static void choose_rest(struct twin *twin, struct kv_op *op)
 {
     do {
-        call->options = 0;
+        op->options = 0;
         for (uint32_t n = twin_any(twin, 4); n > 0; n--)
-            call->options |= (uint16_t)(1u << twin_any(twin, 13));
+            op->options |= (uint16_t)(1u << twin_any(twin, 13));
         for (int i = 0; i < 2; i++)
-            call->numbers[i] = twin_any(twin, 3) == 0 ? 0 : any_number(twin);
-        if (call->opcode == KV_CALL_SET_BIT)
-            call->numbers[1] &= 1;
-        if (call->opcode == KV_CALL_SSTORE || call->opcode == KV_CALL_SCOMBINE ||
-            call->opcode == KV_CALL_ZSTORE || call->opcode == KV_CALL_ZCOMBINE) {
-            call->numbers[0] = twin_any(twin, 3);
-            call->numbers[1] = call->opcode == KV_CALL_ZSTORE ? twin_any(twin, 3) : 0;
+            op->numbers[i] = twin_any(twin, 3) == 0 ? 0 : any_number(twin);
+        if (op->opcode == KV_OP_SETBIT)
+            op->numbers[1] &= 1;
+        if (op->opcode == KV_OP_SSTORE || op->opcode == KV_OP_SCOMBINE ||
+            op->opcode == KV_OP_ZSTORE || op->opcode == KV_OP_ZCOMBINE) {
+            op->numbers[0] = twin_any(twin, 3);
+            op->numbers[1] = op->opcode == KV_OP_ZSTORE ? twin_any(twin, 3) : 0;
         }
-        if (call->opcode == KV_CALL_HRANDFIELD || call->opcode == KV_CALL_SRANDMEMBER ||
-            call->opcode == KV_CALL_ZRANDMEMBER)
-            call->numbers[1] = (int64_t)twin_any(twin, 300) - 100;
+        if (op->opcode == KV_OP_HRANDFIELD || op->opcode == KV_OP_SRANDMEMBER ||
+            op->opcode == KV_OP_ZRANDMEMBER)
+            op->numbers[1] = (int64_t)twin_any(twin, 300) - 100;
         /* Where a piece of a sorted set ends depends on what its index still has: ask for all. */
-        if (call->opcode == KV_CALL_HSCAN || call->opcode == KV_CALL_SSCAN ||
-            call->opcode == KV_CALL_ZSCAN) {
-            call->numbers[0] = twin_any(twin, 2) == 0 ? 0 : twin_any(twin, UINT32_MAX);
-            call->numbers[1] = call->opcode == KV_CALL_ZSCAN ? 1000 : twin_any(twin, 50);
+        if (op->opcode == KV_OP_HSCAN || op->opcode == KV_OP_SSCAN || op->opcode == KV_OP_ZSCAN) {
+            op->numbers[0] = twin_any(twin, 2) == 0 ? 0 : twin_any(twin, UINT32_MAX);
+            op->numbers[1] = op->opcode == KV_OP_ZSCAN ? 1000 : twin_any(twin, 50);
         }
-        if (call->opcode == KV_CALL_APPEND || call->opcode == KV_CALL_SET_RANGE ||
-            call->opcode == KV_CALL_SET_BIT || call->opcode == KV_CALL_CHANGE_FIELDS)
-            call->options |= twin_any(twin, 3) == 0 ? 0 : KV_IN_PARTS;
-        if (call->opcode == KV_CALL_COMBINE_BITS || call->opcode == KV_CALL_COMMON)
-            call->numbers[0] = twin_any(twin, 4);
-        if (call->opcode == KV_CALL_COMMON)
-            call->numbers[1] = twin_any(twin, 4);
-        if (call->opcode == KV_CALL_SET_UNIX_TIME)
-            call->numbers[0] = INT64_C(1700000000000) + twin_any(twin, 50);
-        if (call->opcode == KV_CALL_COPY || call->opcode == KV_CALL_MOVE ||
-            call->opcode == KV_CALL_SWAP)
-            call->numbers[0] = twin_any(twin, TWIN_DATABASES);
-        if (call->opcode == KV_CALL_XGROUP)
-            call->numbers[0] = twin_any(twin, 5);
-        if (call->opcode == KV_CALL_XINFO) /* those of groups have a test of their own */
-            call->numbers[0] = KV_INFO_STREAM;
-        if (call->opcode == KV_CALL_SWAP)
-            call->numbers[1] = twin_any(twin, TWIN_DATABASES);
-    } while (!kv_call_is_proper(call));
+        if (op->opcode == KV_OP_APPEND || op->opcode == KV_OP_SETRANGE ||
+            op->opcode == KV_OP_SETBIT || op->opcode == KV_OP_BITFIELD)
+            op->options |= twin_any(twin, 3) == 0 ? 0 : KV_IN_PARTS;
+        if (op->opcode == KV_OP_BITOP || op->opcode == KV_OP_LCS)
+            op->numbers[0] = twin_any(twin, 4);
+        if (op->opcode == KV_OP_LCS)
+            op->numbers[1] = twin_any(twin, 4);
+        if (op->opcode == KV_OP_SET_UNIX_TIME)
+            op->numbers[0] = INT64_C(1700000000000) + twin_any(twin, 50);
+        if (op->opcode == KV_OP_COPY || op->opcode == KV_OP_MOVE || op->opcode == KV_OP_SWAPDB)
+            op->numbers[0] = twin_any(twin, TWIN_DATABASES);
+        if (op->opcode == KV_OP_XGROUP)
+            op->numbers[0] = twin_any(twin, 5);
+        if (op->opcode == KV_OP_XINFO) /* those of groups have a test of their own */
+            op->numbers[0] = KV_INFO_STREAM;
+        if (op->opcode == KV_OP_SWAPDB)
+            op->numbers[1] = twin_any(twin, TWIN_DATABASES);
+    } while (!kv_op_is_valid(op));
 }
 
 /* Mostly the first. */
@@ -1138,30 +1136,29 @@ static uint32_t any_database(struct twin *twin)
     return twin_any(twin, 2) == 0 ? 0 : twin_any(twin, TWIN_DATABASES);
 }
 
-static struct kv_call any_simple(struct twin *twin)
+static struct kv_op any_simple(struct twin *twin)
 {
     static uint8_t room[9 * (4 + KV_KEY_SIZE_MAX + 4 + VALUE_MAX)]; /* seldom full */
     size_t kind = any_kind(twin);
-    struct kv_call call = {
+    struct kv_op op = {
         .opcode = kinds[kind].opcode,
         .value_max = twin_any(twin, 10) == 0 ? twin_any(twin, 200) : 8000,
         .arguments = room,
         .database = any_database(twin),
     };
-    call.arguments_size =
-        add_arguments(twin, kinds[kind].arguments, kinds[kind].types, &call, room);
-    choose_rest(twin, &call);
-    uint8_t *bytes = (uint8_t *)malloc(call.arguments_size + 1);
+    op.arguments_size = add_arguments(twin, kinds[kind].arguments, kinds[kind].types, &op, room);
+    choose_rest(twin, &op);
+    uint8_t *bytes = (uint8_t *)malloc(op.arguments_size + 1);
     assert(bytes != NULL);
-    memcpy(bytes, room, call.arguments_size);
-    call.arguments = bytes;
-    return call;
+    memcpy(bytes, room, op.arguments_size);
+    op.arguments = bytes;
+    return op;
 }
 
-static size_t add_watched(struct twin *twin, struct kv_call *call, uint8_t *bytes)
+static size_t add_watched(struct twin *twin, struct kv_op *op, uint8_t *bytes)
 {
     size_t size = 0;
-    for (; call->numbers[0] < 3 && twin_any(twin, 2) == 0; call->numbers[0]++) {
+    for (; op->numbers[0] < 3 && twin_any(twin, 2) == 0; op->numbers[0]++) {
         uint8_t version[KV_WATCHED_SIZE_MAX];
         int i = any_key(twin, '?');
         uint32_t database = any_database(twin);
@@ -1175,40 +1172,40 @@ static size_t add_watched(struct twin *twin, struct kv_call *call, uint8_t *byte
                                             { version, version_size } };
         size += kv_argument_encode(&pair[0], bytes + size);
         size += kv_argument_encode(&pair[1], bytes + size);
-        call->count += 2;
+        op->count += 2;
     }
     return size;
 }
 
-static struct kv_call any_together(struct twin *twin)
+static struct kv_op any_together(struct twin *twin)
 {
     uint8_t *bytes = (uint8_t *)malloc(3 * (KV_KEY_SIZE_MAX + 8 + KV_WATCHED_SIZE_MAX));
     assert(bytes != NULL);
-    struct kv_call call = { .opcode = KV_CALL_TOGETHER };
-    call.arguments_size = add_watched(twin, &call, bytes);
+    struct kv_op op = { .opcode = KV_OP_MULTI };
+    op.arguments_size = add_watched(twin, &op, bytes);
     for (uint32_t n = twin_any(twin, 6); n > 0; n--) {
-        struct kv_call inner = any_simple(twin);
-        size_t size = KV_CALL_HEADER_SIZE + inner.arguments_size;
-        bytes = (uint8_t *)realloc(bytes, call.arguments_size + kv_argument_size(size));
+        struct kv_op inner = any_simple(twin);
+        size_t size = KV_OP_HEADER_SIZE + inner.arguments_size;
+        bytes = (uint8_t *)realloc(bytes, op.arguments_size + kv_argument_size(size));
         assert(bytes != NULL);
-        uint8_t *end = bytes + call.arguments_size;
+        uint8_t *end = bytes + op.arguments_size;
         bytes_store(end, 4, size);
-        kv_call_encode(&inner, end + 4);
-        memcpy(end + 4 + KV_CALL_HEADER_SIZE, inner.arguments, inner.arguments_size);
-        call.arguments_size += kv_argument_size(size);
-        call.count++;
+        kv_op_encode(&inner, end + 4);
+        memcpy(end + 4 + KV_OP_HEADER_SIZE, inner.arguments, inner.arguments_size);
+        op.arguments_size += kv_argument_size(size);
+        op.count++;
         free((void *)(uintptr_t)inner.arguments);
     }
-    call.arguments = bytes;
-    ck_assert(kv_call_is_proper(&call));
-    return call;
+    op.arguments = bytes;
+    ck_assert(kv_op_is_valid(&op));
+    return op;
 }
 
-struct kv_call twin_any_call(struct twin *twin)
+struct kv_op twin_any_call(struct twin *twin)
 {
     if (twin_any(twin, 1000) == 0)
-        return (struct kv_call){ .opcode = KV_CALL_CLEAR,
-                                 .numbers = { twin_any(twin, 2) },
-                                 .database = any_database(twin) };
+        return (struct kv_op){ .opcode = KV_OP_FLUSHDB,
+                               .numbers = { twin_any(twin, 2) },
+                               .database = any_database(twin) };
     return twin_any(twin, 10) == 0 ? any_together(twin) : any_simple(twin);
 }

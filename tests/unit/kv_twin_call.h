@@ -14,7 +14,7 @@ void heard_tell(void *context, const struct kv_answer *answer);
 void heard_add(struct heard *heard, const void *bytes, size_t size); /* of others that were heard */
 void heard_release(struct heard *heard);
 
-void twin_call(struct twin *twin, const struct kv_call *call, struct heard *heard);
+void twin_call(struct twin *twin, const struct kv_op *op, struct heard *heard);
 
 /* A proper call with keys of the pool. Its arguments are the caller's to free. */
-struct kv_call twin_any_call(struct twin *twin);
+struct kv_op twin_any_call(struct twin *twin);

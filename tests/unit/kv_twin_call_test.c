@@ -70,15 +70,15 @@ static void check_watched(const struct run *run, int step, int opcode)
 }
 
 /* As it travels in the log. */
-static void apply(struct kv *kv, const struct kv_call *call)
+static void apply(struct kv *kv, const struct kv_op *op)
 {
-    uint32_t size = (uint32_t)(KV_CALL_HEADER_SIZE + call->arguments_size);
+    uint32_t size = (uint32_t)(KV_OP_HEADER_SIZE + op->arguments_size);
     uint8_t *value = (uint8_t *)malloc(size);
     ck_assert_ptr_nonnull(value);
-    kv_call_encode(call, value);
-    if (call->arguments_size > 0)
-        memcpy(value + KV_CALL_HEADER_SIZE, call->arguments, call->arguments_size);
-    const struct kv_command command = { .type = KV_CALL, .value = value, .value_size = size };
+    kv_op_encode(op, value);
+    if (op->arguments_size > 0)
+        memcpy(value + KV_OP_HEADER_SIZE, op->arguments, op->arguments_size);
+    const struct kv_record command = { .type = KV_RECORD_OP, .value = value, .value_size = size };
     struct kv_result result;
     kv_apply_for(kv, &command, &result);
     ck_assert_int_eq(result.status, KV_OK);
@@ -108,8 +108,8 @@ static void check_cost(const struct run *run, const struct kv_cost *cost, uint64
 {
     uint32_t longest;
     uint64_t bytes = measure(&run->twin, &longest);
-    bool makes_room = opcode >= KV_CALL_XTRIM && opcode <= KV_CALL_XAUTOCLAIM;
-    if (bytes > bytes_before + cost->grown && opcode != KV_CALL_TOGETHER && !makes_room)
+    bool makes_room = opcode >= KV_OP_XTRIM && opcode <= KV_OP_XAUTOCLAIM;
+    if (bytes > bytes_before + cost->grown && opcode != KV_OP_MULTI && !makes_room)
         ck_abort_msg("opcode %d: the store grows by more than %" PRIu64, opcode, cost->grown);
     if (longest > longest_before && longest > cost->longest)
         ck_abort_msg("opcode %d: a value is longer than %" PRIu32, opcode, cost->longest);
@@ -118,7 +118,7 @@ static void check_cost(const struct run *run, const struct kv_cost *cost, uint64
                      cost->told);
 }
 
-static void check_call(struct run *run, const struct kv_call *call, int step)
+static void check_call(struct run *run, const struct kv_op *op, int step)
 {
     struct heard heard = { 0 }, expected = { 0 };
     const struct kv_listener listener = { .tell = heard_tell, .context = &heard };
@@ -126,23 +126,23 @@ static void check_call(struct run *run, const struct kv_call *call, int step)
     uint32_t longest;
     uint64_t bytes = measure(&run->twin, &longest);
 
-    run->opcodes[call->opcode]++;
-    kv_call_cost(run->kv, call, NULL, &cost);
-    if (kv_call_changes(call)) {
+    run->opcodes[op->opcode]++;
+    kv_op_cost(run->kv, op, NULL, &cost);
+    if (kv_op_is_write(op)) {
         const uint64_t apart = kv_work_done(run->kv) - kv_work_done(run->saved);
-        kv_call(run->kv, call, &listener);
-        apply(run->saved, call);
+        kv_op_apply(run->kv, op, &listener);
+        apply(run->saved, op);
         if (kv_work_done(run->kv) - kv_work_done(run->saved) != apart)
             ck_abort_msg("step %d: opcode %d is other work in another store", step,
-                         (int)call->opcode);
+                         (int)op->opcode);
     } else {
-        kv_ask(run->kv, call, 0, &listener);
+        kv_ask(run->kv, op, 0, &listener);
     }
-    twin_call(&run->twin, call, &expected);
+    twin_call(&run->twin, op, &expected);
     if (heard.size != expected.size || memcmp(heard.bytes, expected.bytes, heard.size) != 0)
-        ck_abort_msg("step %d: opcode %d, options %x is answered otherwise", step,
-                     (int)call->opcode, call->options);
-    check_cost(run, &cost, bytes, longest, &heard, (int)call->opcode);
+        ck_abort_msg("step %d: opcode %d, options %x is answered otherwise", step, (int)op->opcode,
+                     op->options);
+    check_cost(run, &cost, bytes, longest, &heard, (int)op->opcode);
     int64_t type;
     memcpy(&type, heard.bytes, sizeof(type));
     run->errors += type == KV_ANSWER_ERROR;
@@ -214,12 +214,12 @@ START_TEST(calls_do_what_the_naive_twin_does)
             kv_begin(run.saved, clock_ms);
             twin_begin(&run.twin, clock_ms);
         }
-        struct kv_call call = twin_any_call(&run.twin);
-        check_call(&run, &call, step);
-        free((void *)(uintptr_t)call.arguments);
+        struct kv_op op = twin_any_call(&run.twin);
+        check_call(&run, &op, step);
+        free((void *)(uintptr_t)op.arguments);
         if (twin_any(&run.twin, 8) == 0)
             go_on_saving(&run);
-        check_watched(&run, step, (int)call.opcode);
+        check_watched(&run, step, (int)op.opcode);
         if (twin_any(&run.twin, 3000) == 0) {
             reload(&run);
             kv_observe(run.saved, &run.watched_saved.observer);
@@ -228,12 +228,12 @@ START_TEST(calls_do_what_the_naive_twin_does)
         kv_stats(run.kv, &stats);
         if (kv_digest(run.kv) != kv_digest(run.saved) ||
             stats.memory_bytes + stats.cleared_bytes + stats.changes_bytes != run.counting.bytes)
-            ck_abort_msg("step %d, opcode %d: digest or memory", step, call.opcode);
+            ck_abort_msg("step %d, opcode %d: digest or memory", step, op.opcode);
         if (step % 1000 == 999)
             check_all(&run);
     }
-    for (int opcode = KV_CALL_SET; opcode <= KV_CALL_XAUTOCLAIM; opcode++)
-        if (opcode != KV_CALL_ADD_DECIMAL && opcode != KV_CALL_HINCRBYFLOAT &&
+    for (int opcode = KV_OP_SET; opcode <= KV_OP_XAUTOCLAIM; opcode++)
+        if (opcode != KV_OP_INCRBYFLOAT && opcode != KV_OP_HINCRBYFLOAT &&
             kv_opcode_place((uint32_t)opcode) != 0 && run.opcodes[opcode] < 5)
             ck_abort_msg("opcode %d: %u times", opcode, run.opcodes[opcode]);
     ck_assert_uint_gt(run.errors, 500); /* or little was tested */

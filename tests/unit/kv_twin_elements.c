@@ -29,8 +29,8 @@ static void say_argument(const struct seen *seen, const struct kv_argument *byte
 
 static bool any_too_long(const struct seen *seen)
 {
-    for (uint32_t i = 1; i < seen->call->count; i++)
-        if (seen->arguments[i].size > seen->call->value_max) {
+    for (uint32_t i = 1; i < seen->op->count; i++)
+        if (seen->arguments[i].size > seen->op->value_max) {
             say_error(seen->heard, KV_TOO_LONG);
             return true;
         }
@@ -45,7 +45,7 @@ static void put(struct seen *seen, uint32_t step)
     bool has_changed = false;
     if (any_too_long(seen))
         return;
-    for (uint32_t i = 1; i < seen->call->count; i += step) {
+    for (uint32_t i = 1; i < seen->op->count; i += step) {
         struct twin_element element = { .name = seen->arguments[i] };
         if (step == 2)
             element.value = seen->arguments[i + 1];
@@ -66,7 +66,7 @@ static void put(struct seen *seen, uint32_t step)
 static void remove_names(struct seen *seen)
 {
     int64_t removed = 0;
-    for (uint32_t i = 1; i < seen->call->count; i++)
+    for (uint32_t i = 1; i < seen->op->count; i++)
         removed += twin_remove_element(&list, &seen->arguments[i]);
     if (removed > 0)
         write_list(seen);
@@ -92,12 +92,12 @@ static void add(struct seen *seen)
         say_error(seen->heard, KV_FIELD_NOT_A_NUMBER);
         return;
     }
-    if (__builtin_add_overflow(number, seen->call->numbers[0], &number)) {
+    if (__builtin_add_overflow(number, seen->op->numbers[0], &number)) {
         say_error(seen->heard, KV_OVERFLOW);
         return;
     }
     int size = snprintf(sum, sizeof(sum), "%" PRId64, number);
-    if ((uint32_t)size > seen->call->value_max) {
+    if ((uint32_t)size > seen->op->value_max) {
         say_error(seen->heard, KV_TOO_LONG);
         return;
     }
@@ -120,8 +120,8 @@ static uint32_t below(uint32_t count, uint64_t *random)
 
 static void pop(struct seen *seen)
 {
-    int64_t wanted = has(seen, KV_TO_GIVEN) ? seen->call->numbers[1] : 1;
-    uint64_t random = (uint64_t)seen->call->numbers[0];
+    int64_t wanted = has(seen, KV_TO_GIVEN) ? seen->op->numbers[1] : 1;
+    uint64_t random = (uint64_t)seen->op->numbers[0];
     uint32_t left = wanted < list.count ? list.count - (uint32_t)wanted : 0;
     bool has_changed = left < list.count;
     if (has(seen, KV_TO_GIVEN))
@@ -169,7 +169,7 @@ static void add_from(const struct seen *seen, uint32_t first, uint32_t from,
     twin_read_list(twin_alive(seen->twin, key_at(seen, from)), KV_TYPE_SET, &list);
     for (uint32_t i = 0; i < list.count; i++) {
         bool belongs = true;
-        for (uint32_t key = first; key < seen->call->count && how != KV_SETS_UNITE; key++)
+        for (uint32_t key = first; key < seen->op->count && how != KV_SETS_UNITE; key++)
             if (key != from)
                 belongs = belongs && has_member(seen, key, &list.elements[i].name) ==
                                          (how == KV_SETS_INTERSECT);
@@ -183,7 +183,7 @@ static void combine(const struct seen *seen, uint32_t first, enum kv_set_combina
 {
     uint32_t from = first, least = UINT32_MAX;
     twin_read_list(NULL, KV_TYPE_SET, &other);
-    for (uint32_t key = first; key < seen->call->count; key++) {
+    for (uint32_t key = first; key < seen->op->count; key++) {
         twin_read_list(twin_alive(seen->twin, key_at(seen, key)), KV_TYPE_SET, &list);
         if (how == KV_SETS_UNITE)
             add_from(seen, first, key, how);
@@ -214,12 +214,12 @@ static void say_all(const struct seen *seen, const struct twin_list *elements)
 static void get(struct seen *seen, bool is_array)
 {
     if (is_array)
-        say_array(seen->heard, seen->call->count - 1);
-    for (uint32_t n = 1; n < seen->call->count; n++) {
+        say_array(seen->heard, seen->op->count - 1);
+    for (uint32_t n = 1; n < seen->op->count; n++) {
         uint32_t i = twin_find(&list, &seen->arguments[n]);
-        if (list.type == KV_TYPE_SET || seen->call->opcode == KV_CALL_HEXISTS)
+        if (list.type == KV_TYPE_SET || seen->op->opcode == KV_OP_HEXISTS)
             say_number(seen->heard, i < list.count);
-        else if (seen->call->opcode == KV_CALL_HSTRLEN)
+        else if (seen->op->opcode == KV_OP_HSTRLEN)
             say_number(seen->heard, i < list.count ? list.elements[i].value.size : 0);
         else if (i < list.count)
             say_argument(seen, &list.elements[i].value);
@@ -230,53 +230,53 @@ static void get(struct seen *seen, bool is_array)
 
 bool twin_call_elements(struct seen *seen)
 {
-    const int64_t *numbers = seen->call->numbers;
-    enum kv_opcode opcode = seen->call->opcode;
-    bool is_of_hash = (opcode >= KV_CALL_HSET && opcode <= KV_CALL_HINCRBYFLOAT) ||
-                      (opcode >= KV_CALL_HGET && opcode <= KV_CALL_HSCAN);
-    bool is_of_set = (opcode >= KV_CALL_SADD && opcode <= KV_CALL_SSTORE) ||
-                     (opcode >= KV_CALL_SISMEMBER && opcode <= KV_CALL_SINTERCARD);
+    const int64_t *numbers = seen->op->numbers;
+    enum kv_opcode opcode = seen->op->opcode;
+    bool is_of_hash = (opcode >= KV_OP_HSET && opcode <= KV_OP_HINCRBYFLOAT) ||
+                      (opcode >= KV_OP_HGET && opcode <= KV_OP_HSCAN);
+    bool is_of_set = (opcode >= KV_OP_SADD && opcode <= KV_OP_SSTORE) ||
+                     (opcode >= KV_OP_SISMEMBER && opcode <= KV_OP_SINTERCARD);
     if (!is_of_hash && !is_of_set)
         return false;
-    if (opcode != KV_CALL_SSTORE)
+    if (opcode != KV_OP_SSTORE)
         twin_read_list(seen->item, is_of_hash ? KV_TYPE_HASH : KV_TYPE_SET, &list);
     switch (opcode) {
-    case KV_CALL_HSET:
+    case KV_OP_HSET:
         return put(seen, 2), true;
-    case KV_CALL_SADD:
+    case KV_OP_SADD:
         return put(seen, 1), true;
-    case KV_CALL_HDEL:
-    case KV_CALL_SREM:
+    case KV_OP_HDEL:
+    case KV_OP_SREM:
         return remove_names(seen), true;
-    case KV_CALL_HINCRBY:
+    case KV_OP_HINCRBY:
         return add(seen), true;
-    case KV_CALL_SPOP:
+    case KV_OP_SPOP:
         return pop(seen), true;
-    case KV_CALL_SMOVE:
+    case KV_OP_SMOVE:
         return move(seen), true;
-    case KV_CALL_SSTORE:
+    case KV_OP_SSTORE:
         combine(seen, 1, (enum kv_set_combination)numbers[0]);
         say_number(seen->heard, other.count);
         twin_write_list(seen->twin, seen->key, &other, 0);
         return true;
-    case KV_CALL_HGET:
-    case KV_CALL_HSTRLEN:
-    case KV_CALL_HEXISTS:
-    case KV_CALL_SISMEMBER:
+    case KV_OP_HGET:
+    case KV_OP_HSTRLEN:
+    case KV_OP_HEXISTS:
+    case KV_OP_SISMEMBER:
         return get(seen, false), true;
-    case KV_CALL_HMGET:
-    case KV_CALL_SMISMEMBER:
+    case KV_OP_HMGET:
+    case KV_OP_SMISMEMBER:
         return get(seen, true), true;
-    case KV_CALL_HGETALL:
-    case KV_CALL_SMEMBERS:
+    case KV_OP_HGETALL:
+    case KV_OP_SMEMBERS:
         return say_all(seen, &list), true;
-    case KV_CALL_HLEN:
-    case KV_CALL_SCARD:
+    case KV_OP_HLEN:
+    case KV_OP_SCARD:
         return say_number(seen->heard, list.count), true;
-    case KV_CALL_SCOMBINE:
+    case KV_OP_SCOMBINE:
         combine(seen, 0, (enum kv_set_combination)numbers[0]);
         return say_all(seen, &other), true;
-    case KV_CALL_SINTERCARD:
+    case KV_OP_SINTERCARD:
         combine(seen, 0, KV_SETS_INTERSECT);
         say_number(seen->heard,
                    numbers[0] > 0 && numbers[0] < other.count ? numbers[0] : other.count);

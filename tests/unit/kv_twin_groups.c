@@ -250,7 +250,7 @@ static int64_t delete_consumer(const struct group *group, const struct kv_argume
 static void change_group(const struct seen *seen)
 {
     const struct kv_argument *name = &seen->arguments[1], *third = &seen->arguments[2];
-    const int64_t action = seen->call->numbers[0];
+    const int64_t action = seen->op->numbers[0];
     struct kv_argument consumer;
     struct group group;
     uint64_t list[3];
@@ -274,7 +274,7 @@ static void change_group(const struct seen *seen)
             write_head();
         }
         group.last = third->size > 0 ? id_of(third) : last_id();
-        group.read_1 = (uint64_t)seen->call->numbers[1];
+        group.read_1 = (uint64_t)seen->op->numbers[1];
         write_group(name, &group);
         say(seen->heard, KV_ANSWER_OK);
         write_stream(seen);
@@ -327,7 +327,7 @@ static uint32_t list_told(const struct seen *seen, uint32_t n, const struct grou
                 ids[count++] = id;
         }
     }
-    const int64_t most = seen->call->numbers[0];
+    const int64_t most = seen->op->numbers[0];
     return most > 0 && most < count ? (uint32_t)most : count;
 }
 
@@ -387,7 +387,7 @@ static void read_groups(const struct seen *seen)
     int64_t told = 0;
     if (has_other_type(seen, 4))
         return;
-    for (uint32_t n = 0; n < seen->call->count; n += 4) {
+    for (uint32_t n = 0; n < seen->op->count; n += 4) {
         struct group group;
         read_stream(twin_alive(seen->twin, key_at(seen, n)));
         const bool has_group = read_group(&seen->arguments[n + 2], &group);
@@ -402,7 +402,7 @@ static void read_groups(const struct seen *seen)
         say(seen->heard, KV_ANSWER_NULL_ARRAY);
     else
         heard_tell(seen->heard, &(struct kv_answer){ .type = KV_ANSWER_STREAMS, .number = told });
-    for (uint32_t n = 0; n < seen->call->count && has_all; n += 4) {
+    for (uint32_t n = 0; n < seen->op->count && has_all; n += 4) {
         read_stream(twin_alive(seen->twin, key_at(seen, n)));
         read_one(seen, n, are_told[n]);
     }
@@ -412,7 +412,7 @@ static void acknowledge(const struct seen *seen)
 {
     struct group group;
     int64_t removed = 0;
-    for (uint32_t n = 2; read_group(&seen->arguments[1], &group) && n < seen->call->count; n++) {
+    for (uint32_t n = 2; read_group(&seen->arguments[1], &group) && n < seen->op->count; n++) {
         const struct id id = id_of(&seen->arguments[n]);
         removed += drop_pending(&group, &id);
     }
@@ -440,7 +440,7 @@ static void claim_one(const struct seen *seen, const struct id *id)
             claim.gone[claim.goes++] = *id;
         return;
     }
-    if (is_pending ? (int64_t)(now_of(seen) - pending[1]) < seen->call->numbers[0]
+    if (is_pending ? (int64_t)(now_of(seen) - pending[1]) < seen->op->numbers[0]
                    : !has(seen, KV_FORCE))
         return;
     const uint64_t times =
@@ -470,12 +470,12 @@ static void claim_named(const struct seen *seen)
     const struct id last = id_of(&second);
     if (has(seen, KV_AT_FROM_NOW | KV_AT_UNIX) && since <= now)
         claim.since = since;
-    claim.times_1 = (uint64_t)seen->call->numbers[1];
+    claim.times_1 = (uint64_t)seen->op->numbers[1];
     if (compare_ids(&last, &claim.group.last) > 0) {
         claim.group.last = last;
         write_group(&seen->arguments[1], &claim.group);
     }
-    for (uint32_t n = 4; n < seen->call->count; n++) {
+    for (uint32_t n = 4; n < seen->op->count; n++) {
         const struct id id = id_of(&seen->arguments[n]);
         claim_one(seen, &id);
     }
@@ -488,7 +488,7 @@ static void claim_idle(const struct seen *seen)
     const struct id from = id_of(&seen->arguments[3]), none = { 0, 0 };
     const uint32_t all = list_ids(PENDING, claim.group.number, &none, ids);
     const uint32_t count = list_ids(PENDING, claim.group.number, &from, ids);
-    const int64_t most = seen->call->numbers[1] < all ? seen->call->numbers[1] : all;
+    const int64_t most = seen->op->numbers[1] < all ? seen->op->numbers[1] : all;
     uint32_t i = 0;
     for (; i < count && i < 10 * most && claim.claims + claim.goes < most; i++)
         claim_one(seen, &ids[i]);
@@ -511,7 +511,7 @@ static void claim_entries(const struct seen *seen)
     claim.since = now_of(seen);
     (void)take_consumer(seen, &claim.group, &seen->arguments[2], claim.consumer);
     claim.consumer[1] = claim.since;
-    if (seen->call->opcode == KV_CALL_XCLAIM)
+    if (seen->op->opcode == KV_OP_XCLAIM)
         claim_named(seen);
     else
         claim_idle(seen);
@@ -576,11 +576,11 @@ static void say_pending(const struct seen *seen)
         say_error(seen->heard, KV_NO_GROUP);
         return;
     }
-    if (seen->call->count == 2) {
+    if (seen->op->count == 2) {
         say_summary(seen, &group);
         return;
     }
-    const bool has_consumer = seen->call->count == 5;
+    const bool has_consumer = seen->op->count == 5;
     if (has_consumer && !read_consumer(&group, &seen->arguments[4], list)) {
         say_array(seen->heard, 0);
         return;
@@ -591,9 +591,9 @@ static void say_pending(const struct seen *seen)
     uint32_t count = 0;
     for (uint32_t i = 0; i < all; i++) {
         (void)read_pending(&group, &ids[i], pending);
-        if (compare_ids(&ids[i], &to) <= 0 && count < seen->call->numbers[0] &&
-            (seen->call->numbers[1] == 0 ||
-             (int64_t)(now_of(seen) - pending[1]) >= seen->call->numbers[1]))
+        if (compare_ids(&ids[i], &to) <= 0 && count < seen->op->numbers[0] &&
+            (seen->op->numbers[1] == 0 ||
+             (int64_t)(now_of(seen) - pending[1]) >= seen->op->numbers[1]))
             ids[count++] = ids[i];
     }
     say_array(seen->heard, count);
@@ -611,17 +611,17 @@ static void say_pending(const struct seen *seen)
 
 bool twin_call_groups(struct seen *seen)
 {
-    switch (seen->call->opcode) {
-    case KV_CALL_XGROUP:
+    switch (seen->op->opcode) {
+    case KV_OP_XGROUP:
         return change_group(seen), true;
-    case KV_CALL_XREADGROUP:
+    case KV_OP_XREADGROUP:
         return read_groups(seen), true;
-    case KV_CALL_XACK:
+    case KV_OP_XACK:
         return acknowledge(seen), true;
-    case KV_CALL_XCLAIM:
-    case KV_CALL_XAUTOCLAIM:
+    case KV_OP_XCLAIM:
+    case KV_OP_XAUTOCLAIM:
         return claim_entries(seen), true;
-    case KV_CALL_XPENDING:
+    case KV_OP_XPENDING:
         return say_pending(seen), true;
     default:
         return false;

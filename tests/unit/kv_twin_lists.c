@@ -32,8 +32,8 @@ static void say_element(const struct seen *seen, uint32_t place)
 
 static bool any_too_long(const struct seen *seen, uint32_t first)
 {
-    for (uint32_t i = first; i < seen->call->count; i++)
-        if (seen->arguments[i].size > seen->call->value_max) {
+    for (uint32_t i = first; i < seen->op->count; i++)
+        if (seen->arguments[i].size > seen->op->value_max) {
             say_error(seen->heard, KV_TOO_LONG);
             return true;
         }
@@ -45,7 +45,7 @@ static void bounds(const struct seen *seen, int64_t *from, int64_t *to)
 {
     int64_t places[2];
     for (int i = 0; i < 2; i++)
-        places[i] = seen->call->numbers[i] + (seen->call->numbers[i] < 0 ? list.count : 0);
+        places[i] = seen->op->numbers[i] + (seen->op->numbers[i] < 0 ? list.count : 0);
     *from = *to = 0;
     for (int64_t i = list.count; i-- > 0;)
         if (i >= places[0] && i <= places[1]) {
@@ -61,7 +61,7 @@ static void push(const struct seen *seen)
     if (any_too_long(seen, 1) || !twin_expires_later(seen, &expires_ms))
         return;
     if (!is_new || !has(seen, KV_IF_PRESENT)) {
-        for (uint32_t i = 1; i < seen->call->count; i++)
+        for (uint32_t i = 1; i < seen->op->count; i++)
             insert(has(seen, KV_AT_RIGHT) ? list.count : 0, &seen->arguments[i]);
         write_list(seen, seen->key);
         if (is_new)
@@ -72,7 +72,7 @@ static void push(const struct seen *seen)
 
 static void pop(const struct seen *seen, int key)
 {
-    int64_t wanted = has(seen, KV_TO_GIVEN) ? seen->call->numbers[1] : 1;
+    int64_t wanted = has(seen, KV_TO_GIVEN) ? seen->op->numbers[1] : 1;
     if (has(seen, KV_TO_GIVEN))
         say_array(seen->heard, wanted < list.count ? (uint32_t)wanted : list.count);
     if (wanted == 0 || list.count == 0)
@@ -87,7 +87,7 @@ static void pop(const struct seen *seen, int key)
 
 static void pop_first(const struct seen *seen)
 {
-    for (uint32_t i = 0; i < seen->call->count; i++) {
+    for (uint32_t i = 0; i < seen->op->count; i++) {
         int key = key_at(seen, i);
         twin_read_list(twin_alive(seen->twin, key), KV_TYPE_LIST, &list);
         if (list.count == 0)
@@ -125,7 +125,7 @@ static void move(const struct seen *seen)
 
 static void set_at(const struct seen *seen)
 {
-    int64_t place = seen->call->numbers[0] + (seen->call->numbers[0] < 0 ? list.count : 0);
+    int64_t place = seen->op->numbers[0] + (seen->op->numbers[0] < 0 ? list.count : 0);
     if (any_too_long(seen, 1))
         return;
     if (list.count == 0 || place < 0 || place >= list.count) {
@@ -153,7 +153,7 @@ static void insert_beside(const struct seen *seen)
 
 static void remove_equal(const struct seen *seen)
 {
-    int64_t wanted = seen->call->numbers[0], removed = 0;
+    int64_t wanted = seen->op->numbers[0], removed = 0;
     for (uint32_t n = list.count; n-- > 0;) {
         uint32_t i = wanted < 0 ? n : list.count - 1 - n; /* from either end */
         if (!is_equal(&list.elements[i].name, &seen->arguments[1]))
@@ -194,9 +194,9 @@ static void range(const struct seen *seen)
 static void find(const struct seen *seen)
 {
     static uint32_t places[TWIN_ELEMENTS_MAX];
-    int64_t rank = seen->call->numbers[0], count = 0, most = 0;
-    int64_t wanted = has(seen, KV_TO_GIVEN) ? seen->call->numbers[1] : 1;
-    if (seen->call->count == 3)
+    int64_t rank = seen->op->numbers[0], count = 0, most = 0;
+    int64_t wanted = has(seen, KV_TO_GIVEN) ? seen->op->numbers[1] : 1;
+    if (seen->op->count == 3)
         memcpy(&most, seen->arguments[2].bytes, 8);
     for (uint32_t n = 0; n < list.count && ((uint64_t)n < (uint64_t)most || most == 0); n++) {
         uint32_t i = rank < 0 ? list.count - 1 - n : n;
@@ -217,42 +217,42 @@ static void find(const struct seen *seen)
 
 bool twin_call_lists(struct seen *seen)
 {
-    int64_t place = seen->call->numbers[0];
-    bool is_change = seen->call->opcode >= KV_CALL_LPUSH && seen->call->opcode <= KV_CALL_LTRIM;
-    if (!is_change && (seen->call->opcode < KV_CALL_LLEN || seen->call->opcode > KV_CALL_LPOS))
+    int64_t place = seen->op->numbers[0];
+    bool is_change = seen->op->opcode >= KV_OP_LPUSH && seen->op->opcode <= KV_OP_LTRIM;
+    if (!is_change && (seen->op->opcode < KV_OP_LLEN || seen->op->opcode > KV_OP_LPOS))
         return false;
     twin_read_list(seen->item, KV_TYPE_LIST, &list);
-    switch (seen->call->opcode) {
-    case KV_CALL_LPUSH:
+    switch (seen->op->opcode) {
+    case KV_OP_LPUSH:
         return push(seen), true;
-    case KV_CALL_LPOP:
+    case KV_OP_LPOP:
         if (list.count == 0)
             say(seen->heard, has(seen, KV_TO_GIVEN) ? KV_ANSWER_NULL_ARRAY : KV_ANSWER_NULL);
         else
             pop(seen, seen->key);
         return true;
-    case KV_CALL_LMPOP:
+    case KV_OP_LMPOP:
         return pop_first(seen), true;
-    case KV_CALL_LMOVE:
+    case KV_OP_LMOVE:
         return move(seen), true;
-    case KV_CALL_LSET:
+    case KV_OP_LSET:
         return set_at(seen), true;
-    case KV_CALL_LINSERT:
+    case KV_OP_LINSERT:
         return insert_beside(seen), true;
-    case KV_CALL_LREM:
+    case KV_OP_LREM:
         return remove_equal(seen), true;
-    case KV_CALL_LTRIM:
+    case KV_OP_LTRIM:
         return trim(seen), true;
-    case KV_CALL_LINDEX:
+    case KV_OP_LINDEX:
         place += place < 0 ? list.count : 0;
         if (place >= 0 && place < list.count)
             say_element(seen, (uint32_t)place);
         else
             say(seen->heard, KV_ANSWER_NULL);
         return true;
-    case KV_CALL_LRANGE:
+    case KV_OP_LRANGE:
         return range(seen), true;
-    case KV_CALL_LPOS:
+    case KV_OP_LPOS:
         return find(seen), true;
     default:
         return say_number(seen->heard, list.count), true;

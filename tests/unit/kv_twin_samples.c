@@ -61,8 +61,8 @@ static uint32_t chosen(uint32_t i, bool may_repeat, uint64_t *random)
 static void say_some(const struct seen *seen)
 {
     const bool has_count = has(seen, KV_TO_GIVEN), with_values = has(seen, KV_WITH_VALUES);
-    const int64_t wanted = has_count ? seen->call->numbers[1] : 1;
-    uint64_t random = mix((uint64_t)seen->call->numbers[0]);
+    const int64_t wanted = has_count ? seen->op->numbers[1] : 1;
+    uint64_t random = mix((uint64_t)seen->op->numbers[0]);
     int64_t told = wanted < 0 ? -wanted : wanted < list.count ? wanted : list.count;
 
     if (list.count == 0)
@@ -108,11 +108,11 @@ static void scan(const struct seen *seen)
     if (list.is_large) {
         sort_by_hash(seen);
         while (from < list.count &&
-               cursor_of(seen, &list.elements[from]) < (uint32_t)seen->call->numbers[0])
+               cursor_of(seen, &list.elements[from]) < (uint32_t)seen->op->numbers[0])
             from++;
         for (to = from; to < list.count; to++) {
             const struct twin_element *element = &list.elements[to];
-            const bool is_full = to - from >= seen->call->numbers[1] || to - from >= PIECE_MAX ||
+            const bool is_full = to - from >= seen->op->numbers[1] || to - from >= PIECE_MAX ||
                                  bytes >= PIECE_BYTES_MAX;
             if (to > from && is_full && cursor_of(seen, element) != cursor)
                 break;
@@ -135,16 +135,16 @@ bool twin_call_samples(struct seen *seen)
         enum kv_opcode some, scan;
         enum kv_type type;
     } rows[] = {
-        { KV_CALL_HRANDFIELD, KV_CALL_HSCAN, KV_TYPE_HASH },
-        { KV_CALL_SRANDMEMBER, KV_CALL_SSCAN, KV_TYPE_SET },
-        { KV_CALL_ZRANDMEMBER, KV_CALL_ZSCAN, KV_TYPE_SORTED_SET },
+        { KV_OP_HRANDFIELD, KV_OP_HSCAN, KV_TYPE_HASH },
+        { KV_OP_SRANDMEMBER, KV_OP_SSCAN, KV_TYPE_SET },
+        { KV_OP_ZRANDMEMBER, KV_OP_ZSCAN, KV_TYPE_SORTED_SET },
     };
 
     for (size_t i = 0; i < sizeof rows / sizeof rows[0]; i++) {
-        if (seen->call->opcode != rows[i].some && seen->call->opcode != rows[i].scan)
+        if (seen->op->opcode != rows[i].some && seen->op->opcode != rows[i].scan)
             continue;
         twin_read_list(seen->item, rows[i].type, &list);
-        if (seen->call->opcode == rows[i].some)
+        if (seen->op->opcode == rows[i].some)
             say_some(seen);
         else
             scan(seen);

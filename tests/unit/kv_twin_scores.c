@@ -92,14 +92,14 @@ static void add(const struct seen *seen)
     const bool is_new = set.count == 0;
     int64_t added = 0, changed = 0;
     uint64_t expires_ms;
-    for (uint32_t i = 1; i < seen->call->count; i++)
-        if (seen->arguments[i].size > seen->call->value_max) {
+    for (uint32_t i = 1; i < seen->op->count; i++)
+        if (seen->arguments[i].size > seen->op->value_max) {
             say_error(seen->heard, KV_TOO_LONG);
             return;
         }
     if (!twin_expires_later(seen, &expires_ms))
         return;
-    for (uint32_t i = 1; i < seen->call->count; i += 2) {
+    for (uint32_t i = 1; i < seen->op->count; i += 2) {
         const struct kv_argument *name = &seen->arguments[i + 1];
         uint32_t at = twin_find(&set, name);
         bool exists = at < set.count;
@@ -173,8 +173,8 @@ static bool is_beyond(const struct seen *seen, const struct twin_element *member
 /* Collects the places in the range, in the order in which they are told. */
 static uint32_t collect(const struct seen *seen, uint32_t *places)
 {
-    const struct kv_argument *bounds = &seen->arguments[seen->call->count - 2];
-    int64_t from = seen->call->numbers[0], to = seen->call->numbers[1], rank = 0;
+    const struct kv_argument *bounds = &seen->arguments[seen->op->count - 2];
+    int64_t from = seen->op->numbers[0], to = seen->op->numbers[1], rank = 0;
     bool is_down = has(seen, KV_AT_RIGHT), is_by_rank = !has(seen, KV_BY_SCORE | KV_BY_NAME);
     uint32_t count = 0;
     if (is_by_rank) {
@@ -200,12 +200,12 @@ static uint32_t collect(const struct seen *seen, uint32_t *places)
 static void range(const struct seen *seen)
 {
     static uint32_t places[TWIN_ELEMENTS_MAX];
-    enum kv_opcode opcode = seen->call->opcode;
+    enum kv_opcode opcode = seen->op->opcode;
     bool with_scores = has(seen, KV_WITH_VALUES);
-    if (opcode == KV_CALL_ZRANGESTORE)
+    if (opcode == KV_OP_ZRANGESTORE)
         twin_read_list(twin_alive(seen->twin, key_at(seen, 1)), KV_TYPE_SORTED_SET, &set);
     uint32_t count = collect(seen, places);
-    if (opcode == KV_CALL_ZRANGE) {
+    if (opcode == KV_OP_ZRANGE) {
         say_count(seen, with_scores ? KV_ANSWER_PAIRS : KV_ANSWER_ARRAY, count);
         for (uint32_t i = 0; i < count; i++) {
             if (with_scores)
@@ -216,11 +216,11 @@ static void range(const struct seen *seen)
     }
     say_number(seen->heard, count);
     twin_read_list(NULL, KV_TYPE_SORTED_SET, &result);
-    for (uint32_t i = 0; i < count && opcode == KV_CALL_ZRANGESTORE; i++)
+    for (uint32_t i = 0; i < count && opcode == KV_OP_ZRANGESTORE; i++)
         put(&result, &set.elements[places[i]].name, twin_score_of(&set.elements[places[i]]));
-    if (opcode == KV_CALL_ZRANGESTORE)
+    if (opcode == KV_OP_ZRANGESTORE)
         write_set(seen, seen->key, &result, false);
-    if (opcode != KV_CALL_ZREMRANGE || count == 0)
+    if (opcode != KV_OP_ZREMRANGE || count == 0)
         return;
     twin_splice(&set, places[0], count, NULL);
     write_set(seen, seen->key, &set, true);
@@ -245,7 +245,7 @@ static void pop(const struct seen *seen, int key, int64_t wanted, enum kv_answer
 static void pop_one(const struct seen *seen)
 {
     bool has_count = has(seen, KV_TO_GIVEN);
-    int64_t wanted = has_count ? seen->call->numbers[1] : 1;
+    int64_t wanted = has_count ? seen->op->numbers[1] : 1;
     int64_t size = wanted < set.count ? wanted : set.count;
     say_count(seen, has_count ? KV_ANSWER_PAIRS : KV_ANSWER_ARRAY, has_count ? size : 2 * size);
     pop(seen, seen->key, wanted, has_count ? KV_ANSWER_PAIR : KV_ANSWER_OK);
@@ -253,8 +253,8 @@ static void pop_one(const struct seen *seen)
 
 static void pop_any(const struct seen *seen)
 {
-    int64_t wanted = has(seen, KV_TO_GIVEN) ? seen->call->numbers[1] : 1;
-    for (uint32_t i = 0; i < seen->call->count; i++) {
+    int64_t wanted = has(seen, KV_TO_GIVEN) ? seen->op->numbers[1] : 1;
+    for (uint32_t i = 0; i < seen->op->count; i++) {
         twin_read_list(twin_alive(seen->twin, key_at(seen, i)), KV_TYPE_SORTED_SET, &set);
         if (set.count == 0)
             continue;
@@ -281,8 +281,8 @@ static double weighted(const struct seen *seen, uint32_t pair, const struct twin
 
 static double join(const struct seen *seen, double a, double b)
 {
-    if (seen->call->numbers[1] != KV_TAKE_SUM)
-        return (a < b) == (seen->call->numbers[1] == KV_TAKE_LOWEST) ? a : b;
+    if (seen->op->numbers[1] != KV_TAKE_SUM)
+        return (a < b) == (seen->op->numbers[1] == KV_TAKE_LOWEST) ? a : b;
     return a + b == a + b ? a + b : 0;
 }
 
@@ -297,8 +297,8 @@ static void read_source(const struct seen *seen, uint32_t pair, struct twin_list
 static void combine(const struct seen *seen, uint32_t first)
 {
     static struct twin_list other;
-    int64_t how = seen->call->numbers[0];
-    uint32_t pairs = seen->call->count / 2;
+    int64_t how = seen->op->numbers[0];
+    uint32_t pairs = seen->op->count / 2;
     twin_read_list(NULL, KV_TYPE_SORTED_SET, &result);
     for (uint32_t pair = first; pair < (how == KV_SETS_UNITE ? pairs : first + 1); pair++) {
         read_source(seen, pair, &set);
@@ -345,15 +345,15 @@ static bool read_members(const struct seen *seen, uint32_t key, struct twin_list
 
 static void count_common(const struct seen *seen)
 {
-    int64_t most = seen->call->numbers[0], common = 0;
-    for (uint32_t key = seen->call->count; key-- > 0;)
+    int64_t most = seen->op->numbers[0], common = 0;
+    for (uint32_t key = seen->op->count; key-- > 0;)
         if (!read_members(seen, key, &set)) {
             say_error(seen->heard, KV_WRONG_TYPE);
             return;
         }
     for (uint32_t i = 0; i < set.count; i++) {
         bool belongs = true;
-        for (uint32_t key = 1; key < seen->call->count; key++) {
+        for (uint32_t key = 1; key < seen->op->count; key++) {
             (void)read_members(seen, key, &result);
             belongs = belongs && twin_find(&result, &set.elements[i].name) < result.count;
         }
@@ -366,13 +366,13 @@ static void count_common(const struct seen *seen)
 
 static void get(const struct seen *seen)
 {
-    if (seen->call->opcode == KV_CALL_ZMSCORE)
-        say_array(seen->heard, seen->call->count - 1);
-    for (uint32_t n = 1; n < seen->call->count; n++) {
+    if (seen->op->opcode == KV_OP_ZMSCORE)
+        say_array(seen->heard, seen->op->count - 1);
+    for (uint32_t n = 1; n < seen->op->count; n++) {
         uint32_t i = twin_find(&set, &seen->arguments[n]);
         if (i == set.count)
             say(seen->heard, KV_ANSWER_NULL);
-        else if (seen->call->opcode == KV_CALL_ZRANK)
+        else if (seen->op->opcode == KV_OP_ZRANK)
             say_number(seen->heard, has(seen, KV_AT_RIGHT) ? set.count - 1 - i : i);
         else
             twin_say_score(seen, twin_score_of(&set.elements[i]));
@@ -382,7 +382,7 @@ static void get(const struct seen *seen)
 static void remove_names(const struct seen *seen)
 {
     int64_t removed = 0;
-    for (uint32_t n = 1; n < seen->call->count; n++) {
+    for (uint32_t n = 1; n < seen->op->count; n++) {
         uint32_t i = twin_find(&set, &seen->arguments[n]);
         if (i == set.count)
             continue;
@@ -397,7 +397,7 @@ static void remove_names(const struct seen *seen)
 /* Whether a key that is combined has a value of another type. */
 static bool has_other_type(const struct seen *seen, uint32_t first)
 {
-    for (uint32_t pair = first; pair < seen->call->count / 2; pair++) {
+    for (uint32_t pair = first; pair < seen->op->count / 2; pair++) {
         const struct twin_item *item = twin_alive(seen->twin, key_at(seen, 2 * pair));
         if (item != NULL && item->type != KV_TYPE_SET && item->type != KV_TYPE_SORTED_SET)
             return true;
@@ -407,13 +407,13 @@ static bool has_other_type(const struct seen *seen, uint32_t first)
 
 bool twin_call_scores(struct seen *seen)
 {
-    enum kv_opcode opcode = seen->call->opcode;
-    bool stores = opcode == KV_CALL_ZSTORE;
-    if ((opcode < KV_CALL_ZADD || opcode > KV_CALL_ZSTORE) &&
-        (opcode < KV_CALL_ZCARD || opcode > KV_CALL_ZINTERCARD))
+    enum kv_opcode opcode = seen->op->opcode;
+    bool stores = opcode == KV_OP_ZSTORE;
+    if ((opcode < KV_OP_ZADD || opcode > KV_OP_ZSTORE) &&
+        (opcode < KV_OP_ZCARD || opcode > KV_OP_ZINTERCARD))
         return false;
     score_count = 0;
-    if (stores || opcode == KV_CALL_ZCOMBINE) {
+    if (stores || opcode == KV_OP_ZCOMBINE) {
         if (has_other_type(seen, stores)) {
             say_error(seen->heard, KV_WRONG_TYPE);
             return true;
@@ -424,24 +424,24 @@ bool twin_call_scores(struct seen *seen)
         say_number(seen->heard, result.count);
         return write_set(seen, seen->key, &result, false), true;
     }
-    if (opcode == KV_CALL_ZINTERCARD)
+    if (opcode == KV_OP_ZINTERCARD)
         return count_common(seen), true;
-    if (opcode != KV_CALL_ZRANGESTORE)
+    if (opcode != KV_OP_ZRANGESTORE)
         twin_read_list(seen->item, KV_TYPE_SORTED_SET, &set);
     switch (opcode) {
-    case KV_CALL_ZADD:
+    case KV_OP_ZADD:
         return add(seen), true;
-    case KV_CALL_ZREM:
+    case KV_OP_ZREM:
         return remove_names(seen), true;
-    case KV_CALL_ZPOP:
+    case KV_OP_ZPOP:
         return pop_one(seen), true;
-    case KV_CALL_ZMPOP:
+    case KV_OP_ZMPOP:
         return pop_any(seen), true;
-    case KV_CALL_ZCARD:
+    case KV_OP_ZCARD:
         return say_number(seen->heard, set.count), true;
-    case KV_CALL_ZSCORE:
-    case KV_CALL_ZMSCORE:
-    case KV_CALL_ZRANK:
+    case KV_OP_ZSCORE:
+    case KV_OP_ZMSCORE:
+    case KV_OP_ZRANK:
         return get(seen), true;
     default:
         return range(seen), true;

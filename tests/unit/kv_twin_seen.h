@@ -51,7 +51,7 @@ static inline void say_value(struct heard *heard, const struct twin_item *item)
 
 struct seen {
     struct twin *twin;
-    const struct kv_call *call;
+    const struct kv_op *op;
     struct heard *heard;
     struct kv_argument arguments[ARGUMENTS_MAX];
     int key; /* the first argument */
@@ -62,7 +62,7 @@ struct seen {
 
 static inline bool has(const struct seen *seen, uint32_t option)
 {
-    return (seen->call->options & option) != 0;
+    return (seen->op->options & option) != 0;
 }
 
 static inline int key_at(const struct seen *seen, uint32_t i)

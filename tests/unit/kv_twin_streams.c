@@ -137,7 +137,7 @@ static void note_last(void)
 
 static uint32_t trim(const struct seen *seen, const struct kv_argument *least)
 {
-    const int64_t kept = seen->call->numbers[0], most = seen->call->numbers[1];
+    const int64_t kept = seen->op->numbers[0], most = seen->op->numbers[1];
     uint32_t removed = 0, first = 0;
     while (first < stream.count && !is_entry(first))
         first++;
@@ -225,12 +225,12 @@ static bool share(const struct seen *seen, struct kv_argument *value)
 {
     uint8_t names[100000], values[100000] = { 0xf1 };
     uint32_t names_size = 0, values_size = 2, bytes = 0;
-    for (uint32_t i = 3; i < seen->call->count; i += 2) {
+    for (uint32_t i = 3; i < seen->op->count; i += 2) {
         names_size += write_string(names + names_size, &seen->arguments[i]);
         values_size += write_string(values + values_size, &seen->arguments[i + 1]);
         bytes += seen->arguments[i + 1].size;
     }
-    if (names_size < 16 || names_size > 239 || bytes < (seen->call->count - 3) / 2)
+    if (names_size < 16 || names_size > 239 || bytes < (seen->op->count - 3) / 2)
         return false;
     values[1] = set_of(&(struct kv_argument){ keep(names, names_size).bytes, names_size });
     if (values[1] != 0)
@@ -251,11 +251,11 @@ static void add(const struct seen *seen)
         say_error(seen->heard, KV_ID_TOO_SMALL);
         return;
     }
-    for (uint32_t i = 3; i < seen->call->count; i++)
+    for (uint32_t i = 3; i < seen->op->count; i++)
         at += write_string(at, &seen->arguments[i]);
     const uint32_t size = (uint32_t)(at - value);
     const struct kv_argument name = numbers(16, (uint64_t[]){ id.ms, id.seq }, 2);
-    if (name.size + 1 + size + (size < 240 ? 1 : 5) > seen->call->value_max) {
+    if (name.size + 1 + size + (size < 240 ? 1 : 5) > seen->op->value_max) {
         say_error(seen->heard, KV_TOO_LONG);
         return;
     }
@@ -272,7 +272,7 @@ static void delete_ids(const struct seen *seen)
 {
     const struct id last = last_id();
     int64_t removed = 0;
-    for (uint32_t n = 1; n < seen->call->count; n++) {
+    for (uint32_t n = 1; n < seen->op->count; n++) {
         const struct id id = id_of(&seen->arguments[n]);
         for (uint32_t i = 0; i < stream.count; i++) {
             const struct id other = is_entry(i) ? id_at(i) : (struct id){ 0, 0 };
@@ -302,7 +302,7 @@ static void set_last(const struct seen *seen)
 {
     const struct id id = id_of(&seen->arguments[1]);
     const struct id deleted = { head[DELETED_MS], head[DELETED_SEQ] };
-    const uint64_t count = entries(), added = (uint64_t)seen->call->numbers[0];
+    const uint64_t count = entries(), added = (uint64_t)seen->op->numbers[0];
     const struct id top = count > 0 ? id_at(stream.count - 1) : id;
     if (seen->item == NULL) {
         say_error(seen->heard, KV_NO_KEY);
@@ -399,7 +399,7 @@ static void say_span(const struct seen *seen, const struct span *span)
 static void say_range(const struct seen *seen)
 {
     const struct span span = { id_of(&seen->arguments[1]), id_of(&seen->arguments[2]),
-                               seen->call->numbers[0], has(seen, KV_AT_RIGHT) };
+                               seen->op->numbers[0], has(seen, KV_AT_RIGHT) };
     if (seen->item != NULL && span.most == 0)
         say(seen->heard, KV_ANSWER_NULL_ARRAY);
     else
@@ -408,7 +408,7 @@ static void say_range(const struct seen *seen)
 
 static struct span span_after(const struct seen *seen, const struct kv_argument *after)
 {
-    const int64_t most = seen->call->numbers[0];
+    const int64_t most = seen->op->numbers[0];
     struct span span = { { 1, 0 }, { 0, 0 }, most == 0 ? -1 : most, false }; /* nothing */
     if (after->size == 16) {
         span.from = id_of(after);
@@ -422,7 +422,7 @@ static struct span span_after(const struct seen *seen, const struct kv_argument 
 
 bool has_other_type(const struct seen *seen, uint32_t group)
 {
-    for (uint32_t i = 0; i < seen->call->count; i += group) {
+    for (uint32_t i = 0; i < seen->op->count; i += group) {
         const struct twin_item *item = twin_alive(seen->twin, key_at(seen, i));
         if (item != NULL && item->type != KV_TYPE_STREAM) {
             say_error(seen->heard, KV_WRONG_TYPE);
@@ -436,8 +436,8 @@ bool has_other_type(const struct seen *seen, uint32_t group)
 static void say_ids(const struct seen *seen)
 {
     uint8_t bytes[16];
-    say_array(seen->heard, seen->call->count / 2);
-    for (uint32_t i = 0; i < seen->call->count; i += 2) {
+    say_array(seen->heard, seen->op->count / 2);
+    for (uint32_t i = 0; i < seen->op->count; i += 2) {
         const struct kv_argument *after = &seen->arguments[i + 1];
         read_stream(twin_alive(seen->twin, key_at(seen, i)));
         const struct id id = after->size == 16 ? id_of(after) : last_id();
@@ -454,7 +454,7 @@ static void read_streams(const struct seen *seen)
     if (has_other_type(seen, 2))
         return;
     for (int is_told = 0; is_told == 0 || (is_told == 1 && told > 0); is_told++) {
-        for (uint32_t i = 0; i < seen->call->count; i += 2) {
+        for (uint32_t i = 0; i < seen->op->count; i += 2) {
             read_stream(twin_alive(seen->twin, key_at(seen, i)));
             const struct span span = span_after(seen, &seen->arguments[i + 1]);
             if (count_span(&span, places) == 0)
@@ -519,32 +519,32 @@ static void say_info(const struct seen *seen)
 
 bool twin_call_streams(struct seen *seen)
 {
-    const enum kv_opcode opcode = seen->call->opcode;
-    if (opcode < KV_CALL_XADD || (opcode >= KV_CALL_GET && opcode < KV_CALL_XLEN))
+    const enum kv_opcode opcode = seen->op->opcode;
+    if (opcode < KV_OP_XADD || (opcode >= KV_OP_GET && opcode < KV_OP_XLEN))
         return false;
     written_size = 0;
-    if (opcode != KV_CALL_XREAD && opcode != KV_CALL_XREADGROUP)
+    if (opcode != KV_OP_XREAD && opcode != KV_OP_XREADGROUP)
         read_stream(seen->item);
     switch (opcode) {
-    case KV_CALL_XADD:
+    case KV_OP_XADD:
         return add(seen), true;
-    case KV_CALL_XTRIM: {
+    case KV_OP_XTRIM: {
         const uint32_t removed = trim(seen, &seen->arguments[1]);
         if (removed > 0)
             write_stream(seen);
         return say_number(seen->heard, removed), true;
     }
-    case KV_CALL_XDEL:
+    case KV_OP_XDEL:
         return delete_ids(seen), true;
-    case KV_CALL_XSETID:
+    case KV_OP_XSETID:
         return set_last(seen), true;
-    case KV_CALL_XLEN:
+    case KV_OP_XLEN:
         return say_number(seen->heard, entries()), true;
-    case KV_CALL_XRANGE:
+    case KV_OP_XRANGE:
         return say_range(seen), true;
-    case KV_CALL_XREAD:
+    case KV_OP_XREAD:
         return read_streams(seen), true;
-    case KV_CALL_XINFO:
+    case KV_OP_XINFO:
         return say_info(seen), true;
     default:
         return twin_call_groups(seen);

@@ -54,18 +54,19 @@ static void look_ahead(struct twin *twin, const struct kv *kv)
 }
 
 /* The command that comes next, alone or among some others. */
-static struct kv_command look_ahead_to(struct twin *twin, const struct kv *kv,
-                                       const struct kv_command *next)
+static struct kv_record look_ahead_to(struct twin *twin, const struct kv *kv,
+                                      const struct kv_record *next)
 {
-    struct kv_command commands[KV_PREFETCH_MAX];
+    struct kv_record commands[KV_PREFETCH_MAX];
     uint32_t count = 1 + twin_any(twin, KV_PREFETCH_MAX);
     uint32_t place = twin_any(twin, count);
     for (uint32_t i = 0; i < count; i++) {
         const struct twin_key *key = &twin->keys[twin_any(twin, TWIN_KEYS)];
-        commands[i] = (struct kv_command){ KV_DELETE, .key = key->bytes, .key_size = key->size };
+        commands[i] =
+            (struct kv_record){ KV_RECORD_DELETE, .key = key->bytes, .key_size = key->size };
     }
     commands[place] = *next;
-    kv_prefetch_commands(kv, commands, count);
+    kv_prefetch_records(kv, commands, count);
     return commands[place];
 }
 
@@ -92,9 +93,9 @@ START_TEST(the_store_does_what_its_naive_twin_does_and_so_it_does_while_it_is_sa
             twin_begin(&twin, clock_ms);
         }
         int i = (int)twin_any(&twin, TWIN_KEYS);
-        struct kv_command command = twin_any_command(&twin, i);
+        struct kv_record command = twin_any_command(&twin, i);
         struct kv_result result, saved_result;
-        struct kv_command known = look_ahead_to(&twin, saved, &command);
+        struct kv_record known = look_ahead_to(&twin, saved, &command);
         look_ahead(&twin, kv);
         kv_apply_for(kv, &command, &result);
         kv_apply_for(saved, &known, &saved_result);
@@ -127,8 +128,8 @@ START_TEST(the_store_does_what_its_naive_twin_does_and_so_it_does_while_it_is_sa
     }
     for (int type = 0; type < 3; type++)
         ck_assert_int_gt(applied[type][KV_OK], 100); /* or nothing was tested */
-    ck_assert_int_gt(applied[KV_CAS - 1][KV_VERSION_DIFFERS], 100);
-    ck_assert_int_gt(applied[KV_DELETE - 1][KV_NOT_FOUND], 100);
+    ck_assert_int_gt(applied[KV_RECORD_CAS - 1][KV_VERSION_DIFFERS], 100);
+    ck_assert_int_gt(applied[KV_RECORD_DELETE - 1][KV_NOT_FOUND], 100);
 
     twin_image_release(&image);
     close_kv(kv, &counting);

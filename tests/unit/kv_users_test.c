@@ -37,17 +37,17 @@ static void on_user(void *context, const struct kv_user *user)
 static enum kv_answer_type carry_out(struct kv *kv, enum kv_opcode opcode, const char *text)
 {
     static uint8_t bytes[KV_USER_RIGHTS_MAX];
-    struct kv_call call = { .opcode = opcode, .arguments = bytes };
+    struct kv_op op = { .opcode = opcode, .arguments = bytes };
     struct heard heard = { .type = KV_ANSWER_NULL };
 
     for (const char *at = text; *at != '\0'; at += strspn(at, " ")) {
         const struct kv_argument word = { (const uint8_t *)at, (uint32_t)strcspn(at, " ") };
-        call.arguments_size += kv_argument_encode(&word, bytes + call.arguments_size);
-        call.count++;
+        op.arguments_size += kv_argument_encode(&word, bytes + op.arguments_size);
+        op.count++;
         at += word.size;
     }
-    ck_assert(kv_call_is_proper(&call));
-    kv_call(kv, &call, &(struct kv_listener){ .tell = on_answer, .context = &heard });
+    ck_assert(kv_op_is_valid(&op));
+    kv_op_apply(kv, &op, &(struct kv_listener){ .tell = on_answer, .context = &heard });
     return heard.type;
 }
 
@@ -84,7 +84,7 @@ START_TEST(a_change_leaves_what_it_does_not_replace)
     struct heard heard = { .users = 0 };
 
     for (int i = 0; i < 3 && changes[_i].changes[i] != NULL; i++)
-        last = carry_out(kv, KV_CALL_SET_USER, changes[_i].changes[i]);
+        last = carry_out(kv, KV_OP_ACL_SETUSER, changes[_i].changes[i]);
     ck_assert_int_eq(last, changes[_i].user == NULL ? KV_ANSWER_REFUSAL : KV_ANSWER_OK);
     kv_each_user(kv, on_user, &heard);
     if (changes[_i].user != NULL)
@@ -122,11 +122,11 @@ START_TEST(users_are_kept_and_are_no_keys)
     struct kv_stats stats;
     uint64_t digest = kv_digest(kv);
 
-    (void)carry_out(kv, KV_CALL_SET_USER, "ann on +@all");
+    (void)carry_out(kv, KV_OP_ACL_SETUSER, "ann on +@all");
     ck_assert_uint_ne(kv_digest(kv), digest);
-    (void)carry_out(kv, KV_CALL_SET, "k v");
-    const struct kv_call clear = { .opcode = KV_CALL_CLEAR, .numbers = { 1 } };
-    kv_call(kv, &clear, NULL);
+    (void)carry_out(kv, KV_OP_SET, "k v");
+    const struct kv_op clear = { .opcode = KV_OP_FLUSHDB, .numbers = { 1 } };
+    kv_op_apply(kv, &clear, NULL);
     kv_stats(kv, &stats);
     ck_assert_uint_eq(stats.keys, 0);
     ck_assert_uint_eq(stats.users, 1);
@@ -144,7 +144,7 @@ START_TEST(users_are_kept_and_are_no_keys)
     ck_assert(kv_load_end(loaded));
     kv_each_user(loaded, on_user, &heard);
     ck_assert_str_eq(heard.user, "ann: on +@all ");
-    ck_assert_int_eq(carry_out(loaded, KV_CALL_DELETE_USERS, "ann bob"), KV_ANSWER_NUMBER);
+    ck_assert_int_eq(carry_out(loaded, KV_OP_ACL_DELUSER, "ann bob"), KV_ANSWER_NUMBER);
     kv_stats(loaded, &stats);
     ck_assert_uint_eq(stats.users, 0);
     kv_free(loaded);
@@ -162,16 +162,16 @@ START_TEST(the_last_user_leaves_the_default_one_behind)
     const char *const left[] = { "", "bob: off -@all ", "default: on nopass ~* &* +@all " };
 
     for (int i = 0; i < 3; i++) {
-        struct kv_call call = { .opcode = KV_CALL_DELETE_USERS, .options = KV_KEEP_DEFAULT };
+        struct kv_op op = { .opcode = KV_OP_ACL_DELUSER, .options = KV_KEEP_DEFAULT };
         struct heard heard = { 0 };
-        kv_call_add(&call, (const uint8_t *)names[i], (uint32_t)strlen(names[i]));
-        ck_assert(kv_call_is_proper(&call));
-        kv_call(kv, &call, NULL);
+        kv_op_add(&op, (const uint8_t *)names[i], (uint32_t)strlen(names[i]));
+        ck_assert(kv_op_is_valid(&op));
+        kv_op_apply(kv, &op, NULL);
         kv_each_user(kv, on_user, &heard);
         ck_assert_uint_eq(heard.users, i > 0);
         ck_assert_str_eq(heard.user, left[i]);
         for (int k = 1; k < 3 && i == 0; k++)
-            ck_assert_int_eq(carry_out(kv, KV_CALL_SET_USER, names[k]), KV_ANSWER_OK);
+            ck_assert_int_eq(carry_out(kv, KV_OP_ACL_SETUSER, names[k]), KV_ANSWER_OK);
     }
     kv_free(kv);
 }

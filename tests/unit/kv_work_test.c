@@ -33,17 +33,17 @@ static void check_done(const struct said *said)
 }
 
 /* A transaction of `times` times the same call. Valid until the next one is made. */
-static struct kv_call repeat(const struct said *said, uint32_t times)
+static struct kv_op repeat(const struct said *said, uint32_t times)
 {
     static uint8_t bytes[4 * LONG_SIZE];
-    const struct kv_call inner = make(said);
-    struct kv_call call = { .opcode = KV_CALL_TOGETHER, .count = times, .arguments = bytes };
+    const struct kv_op inner = make(said);
+    struct kv_op op = { .opcode = KV_OP_MULTI, .count = times, .arguments = bytes };
 
     for (uint32_t i = 0; i < times; i++) {
-        kv_call_encode_argument(&inner, bytes + call.arguments_size);
-        call.arguments_size += kv_argument_size(kv_call_size(&inner));
+        kv_op_encode_argument(&inner, bytes + op.arguments_size);
+        op.arguments_size += kv_argument_size(kv_op_size(&inner));
     }
-    return call;
+    return op;
 }
 
 /* Besides fill(): a long string b, a list e with a long element, and the stream x, of which the group g
@@ -66,7 +66,7 @@ static const struct said beyond_an_entry[] = {
     ROW(SSTORE, "d {4000 s", { KV_SETS_INTERSECT }),
     ROW(SSTORE, "d s {4000 none", { KV_SETS_SUBTRACT }),
     ROW(ZSTORE, "d '' {2000 z =1", { KV_SETS_UNITE }),
-    ROW(COMBINE_BITS, "d {20000 b", { KV_COMBINE_OR }),
+    ROW(BITOP, "d {20000 b", { KV_COMBINE_OR }),
     ROW(XREADGROUP, "{10000 x @0 g me"),
     ROW(SCOMBINE, "{2000 s", { KV_SETS_UNITE }),
     ROW(ZCOMBINE, "{4000 z =1", { KV_SETS_INTERSECT }),
@@ -86,12 +86,12 @@ START_TEST(too_much_work_is_refused_before_it_begins)
 END_TEST
 
 static const struct said priced[] = {
-    ROW(SET_RANGE, "new x", { 100000 }, KV_IN_PARTS),
-    ROW(SET_BIT, "new2", { 800000, 1 }, KV_IN_PARTS),
-    ROW(CHANGE_FIELDS, "new3 ^100000", .options = KV_IN_PARTS),
+    ROW(SETRANGE, "new x", { 100000 }, KV_IN_PARTS),
+    ROW(SETBIT, "new2", { 800000, 1 }, KV_IN_PARTS),
+    ROW(BITFIELD, "new3 ^100000", .options = KV_IN_PARTS),
     ROW(COPY, "b d"),
     ROW(COPY, "l d"),
-    ROW(COMBINE_BITS, "d b", { KV_COMBINE_NOT }),
+    ROW(BITOP, "d b", { KV_COMBINE_NOT }),
     ROW(LMOVE, "e e"),
     ROW(LINSERT, "l m19999 new"),
     ROW(LREM, "l m19999", { 1 }),
@@ -117,7 +117,7 @@ static const struct said short_ones[] = {
     ROW(XREADGROUP, "x '' g me", { 1 }),
     ROW(XGROUP, "x g me", { KV_GROUP_DELETE_CONSUMER }),
     ROW(LPOS, "l m19999", { 1 }),
-    ROW(DELETE, "z"),
+    ROW(DEL, "z"),
 };
 
 /* A batch that is filled by the guesses stays within the bound. */
@@ -127,14 +127,14 @@ START_TEST(the_changes_of_an_entry_share_their_bound)
 
     fill_all();
     for (int i = 0; i < LENGTH_OF(priced); i++) {
-        const struct kv_call call = make(&priced[i]);
-        kv_call_cost(kv, &call, NULL, &cost);
+        const struct kv_op op = make(&priced[i]);
+        kv_op_cost(kv, &op, NULL, &cost);
         kv->store->work += KV_WORK_MAX;
         check_refused(&priced[i], KV_BOUND_WORK);
         kv_begin(kv, 0);
         const uint64_t before = kv_work_done(kv);
         check_done(&priced[i]);
-        const bool searches = call.opcode == KV_CALL_LINSERT || call.opcode == KV_CALL_LREM;
+        const bool searches = op.opcode == KV_OP_LINSERT || op.opcode == KV_OP_LREM;
         const uint64_t most = cost.work * (searches ? KV_WORK_MAX / 2 / KV_BATCH_WORK : 1);
         ck_assert_msg(kv_work_done(kv) - before <= most + WORK_SHORT, "%s is more work",
                       priced[i].words);
@@ -167,17 +167,17 @@ START_TEST(a_draft_refuses_what_its_entry_will)
 
     fill_long_list();
     for (int round = 0; round < 2; round++) {
-        const struct kv_call copy = make(SAID(COPY, "l d"));
+        const struct kv_op copy = make(SAID(COPY, "l d"));
         uint32_t count = 0;
         kv_draft_begin(draft, kv, 1);
         for (tried.last.type = KV_ANSWER_OK; tried.last.type != KV_ANSWER_ERROR; count++)
-            kv_draft_call(draft, &copy, &(struct kv_listener){ hear, &tried });
+            kv_draft_apply(draft, &copy, &(struct kv_listener){ hear, &tried });
         const uint64_t work = kv_draft_work(draft), before = kv_work_done(kv);
         kv_draft_end(draft);
         ck_assert_uint_eq(count, 982); /* part of what a log means */
-        const struct kv_call all = repeat(SAID(COPY, "l d"), count);
+        const struct kv_op all = repeat(SAID(COPY, "l d"), count);
         kv_begin(kv, 1);
-        kv_call(kv, &all, &(struct kv_listener){ hear, &done });
+        kv_op_apply(kv, &all, &(struct kv_listener){ hear, &done });
         ck_assert(is_refusal(&done.last, KV_BOUND_WORK));
         ck_assert_uint_eq(kv_work_done(kv) - before, work);
     }
@@ -228,7 +228,7 @@ END_TEST
 #define ANSWER_MAX 100000u
 
 static const struct said long_answers[] = {
-    ROW(GET_MANY, "b"),
+    ROW(MGET, "b"),
     ROW(HMGET, "h {10000 m1"),
     ROW(HGETALL, "h"),
     ROW(HRANDFIELD, "h", { 7, -10000 }, KV_TO_GIVEN),
@@ -274,12 +274,12 @@ START_TEST(the_reads_of_a_transaction_share_one_answer)
     RUN(LPUSH, "l {100 m%");
     set_limits(true, ANSWER_MAX);
     for (int i = 0; i < 4; i++) {
-        const struct kv_call all = repeat(reads[i % 2], 1000);
+        const struct kv_op all = repeat(reads[i % 2], 1000);
         struct heard heard = { 0 };
         if (i < 2)
             kv_ask(kv, &all, 0, &(struct kv_listener){ hear, &heard });
         else
-            kv_call(kv, &all, &(struct kv_listener){ hear, &heard });
+            kv_op_apply(kv, &all, &(struct kv_listener){ hear, &heard });
         ck_assert(is_refusal(&heard.last, KV_BOUND_ANSWER));
         ck_assert(heard.size > ANSWER_MAX && heard.size < 3 * ANSWER_MAX);
         check_done(reads[i % 2]);
@@ -288,16 +288,16 @@ START_TEST(the_reads_of_a_transaction_share_one_answer)
 END_TEST
 
 static const struct said long_reads[] = {
-    ROW(COUNT_BITS, "b", { 0, -1 }),
-    ROW(FIND_BIT, "b !1", { 0, -1 }),
+    ROW(BITCOUNT, "b", { 0, -1 }),
+    ROW(BITPOS, "b !1", { 0, -1 }),
     ROW(LPOS, "l none", { 1 }),
     ROW(SINTERCARD, "s"),
     ROW(SCOMBINE, "s s", { KV_SETS_SUBTRACT }),
     ROW(SSCAN, "s none", { 0, 1000 }),
     ROW(SCAN, "none", { 0, 1000 }),
-    ROW(FIND, "none"),
-    ROW(RANDOM, ""),
-    ROW(COMMON, "v v"),
+    ROW(KEYS, "none"),
+    ROW(RANDOMKEY, ""),
+    ROW(LCS, "v v"),
     ROW(XPENDING, "x g @0 @99999", { 1, 99999 }),
     ROW(XPENDING, "x g"),
 };
@@ -307,12 +307,12 @@ START_TEST(the_reads_of_an_entry_share_their_bound)
     fill_all();
     RUN(SET, "v *500");
     for (int i = 0; i < LENGTH_OF(long_reads); i++) {
-        const struct kv_call all = repeat(&long_reads[i], 2);
+        const struct kv_op all = repeat(&long_reads[i], 2);
         struct heard heard = { 0 };
         kv->store->read_work = KV_WORK_MAX - 1;
         kv_ask(kv, &all, 0, &(struct kv_listener){ hear, &heard });
         ck_assert_int_ne(heard.last.type, KV_ANSWER_ERROR);
-        kv_call(kv, &all, &(struct kv_listener){ hear, &heard });
+        kv_op_apply(kv, &all, &(struct kv_listener){ hear, &heard });
         ck_assert_msg(is_refusal(&heard.last, KV_BOUND_WORK), "opcode %d", long_reads[i].opcode);
     }
 }
@@ -325,9 +325,9 @@ START_TEST(a_refused_read_counts_as_work)
 
     fill_all();
     set_limits(true, ANSWER_MAX);
-    const struct kv_call all = repeat(SAID(XRANGE, "x @0 @99999", { -1 }), 10);
+    const struct kv_op all = repeat(SAID(XRANGE, "x @0 @99999", { -1 }), 10);
     kv->store->told = ANSWER_MAX;
-    kv_call(kv, &all, &(struct kv_listener){ hear, &heard });
+    kv_op_apply(kv, &all, &(struct kv_listener){ hear, &heard });
     ck_assert(is_refusal(&heard.last, KV_BOUND_ANSWER));
     ck_assert_uint_ge(kv->store->read_work, 10 * ANSWER_MAX);
 }
@@ -337,7 +337,7 @@ END_TEST
 START_TEST(the_results_of_reads_do_not_pile_up)
 {
     fill();
-    const struct kv_call unite = make(SAID(SCOMBINE, "s", { KV_SETS_UNITE }));
+    const struct kv_op unite = make(SAID(SCOMBINE, "s", { KV_SETS_UNITE }));
     const uint64_t bytes = counting.bytes;
 
     for (int i = 0; i < 20; i++)

@@ -79,18 +79,20 @@ static void write_one(struct world *world)
 {
     static uint8_t value[3 * STORAGE_SNAPSHOT_BLOCK];
     char key[32];
-    struct kv_command command = { .type = KV_SET, .key = (const uint8_t *)key, .value = value };
+    struct kv_record command = { .type = KV_RECORD_SET,
+                                 .key = (const uint8_t *)key,
+                                 .value = value };
     struct kv_result result;
 
     command.key_size = (uint16_t)snprintf(key, sizeof key, "key%d", (int)draw(world, KEYS));
     if (draw(world, 4) == 0)
-        command.type = KV_DELETE;
-    command.value_size = command.type == KV_DELETE
+        command.type = KV_RECORD_DELETE;
+    command.value_size = command.type == KV_RECORD_DELETE
                              ? 0
                              : (uint32_t)draw(world, draw(world, 50) == 0 ? sizeof value : 60);
     memset(value, (int)draw(world, 256), command.value_size);
     command.ttl_ms = draw(world, 5) == 0 ? 1 + draw(world, 500) : 0;
-    if (command.type == KV_DELETE)
+    if (command.type == KV_RECORD_DELETE)
         command.ttl_ms = 0;
     kv_apply_for(world->kv, &command, &result);
 }
@@ -185,11 +187,11 @@ START_TEST(a_large_value_is_saved_in_slices)
         source.shared = shared[i] = shared_new(world.os, SIZE);
         ck_assert_ptr_nonnull(shared[i]);
         memset(shared[i]->bytes, 'a' + i, SIZE);
-        const struct kv_command large = { .type = KV_SET,
-                                          .key = shared[i]->bytes,
-                                          .key_size = 1,
-                                          .value = shared[i]->bytes + 1,
-                                          .value_size = SIZE - 1 };
+        const struct kv_record large = { .type = KV_RECORD_SET,
+                                         .key = shared[i]->bytes,
+                                         .key_size = 1,
+                                         .value = shared[i]->bytes + 1,
+                                         .value_size = SIZE - 1 };
         kv_apply_for(world.kv, &large, &result);
         ck_assert_uint_eq(shared[i]->holders, 2);
     }
@@ -205,9 +207,9 @@ START_TEST(a_large_value_is_saved_in_slices)
         if (steps != 10)
             continue;
         for (int i = 0; i < 2; i++) { /* one is on its way, and one is still to come */
-            const struct kv_command small = { .type = KV_SET,
-                                              .key = (const uint8_t *)(i == 0 ? "a" : "b"),
-                                              .key_size = 1 };
+            const struct kv_record small = { .type = KV_RECORD_SET,
+                                             .key = (const uint8_t *)(i == 0 ? "a" : "b"),
+                                             .key_size = 1 };
             kv_apply_for(world.kv, &small, &result);
         }
         ck_assert_uint_eq(shared[0]->holders + shared[1]->holders, 3);
@@ -390,7 +392,7 @@ START_TEST(a_cluster_that_knows_calls_keeps_unix_time)
 {
     struct node_image image = who, read;
     uint8_t meta[NODE_IMAGE_SIZE_MAX];
-    image.identity.feature_level = ENTRY_LEVEL_CALLS;
+    image.identity.feature_level = ENTRY_LEVEL_OPS;
     image.store.unix_ms = -5;
     size_t size = node_image_encode(meta, &image);
     ck_assert_uint_eq(meta[0], 3);
@@ -429,7 +431,7 @@ START_TEST(an_old_snapshot_has_its_last_change_at_its_end)
     struct storage_snapshot header = { .index = 90, .term = 1, .meta = meta };
     struct error error;
 
-    image.identity.feature_level = ENTRY_LEVEL_CALLS;
+    image.identity.feature_level = ENTRY_LEVEL_OPS;
     header.meta_size = (uint32_t)node_image_encode(meta, &image);
     ck_assert_int_eq(node_image_read(&header, &read, &error), 0);
     ck_assert_uint_eq(read.store.last_change.entry, 90);

@@ -41,35 +41,35 @@ static void open_lane(int number)
     *lane = (struct node_lane){ .is_open = true, .term = TERM, .identity = IDENTITY };
 }
 
-static struct kv_call call_of(enum kv_opcode opcode, const char *key, uint32_t value_size)
+static struct kv_op call_of(enum kv_opcode opcode, const char *key, uint32_t value_size)
 {
     static const uint8_t value[1 << 20];
-    struct kv_call call = { .opcode = opcode, .value_max = value_size };
+    struct kv_op op = { .opcode = opcode, .value_max = value_size };
 
-    kv_call_add(&call, (const uint8_t *)key, (uint32_t)strlen(key));
+    kv_op_add(&op, (const uint8_t *)key, (uint32_t)strlen(key));
     if (value_size > 0)
-        kv_call_add(&call, value, value_size);
-    return call;
+        kv_op_add(&op, value, value_size);
+    return op;
 }
 
-static void forward(enum request_type type, const struct kv_call *call)
+static void forward(enum request_type type, const struct kv_op *op)
 {
-    const struct request request = { .type = type, .call = *call };
+    const struct request request = { .type = type, .op = *op };
 
     ck_assert_int_eq(node_forward_request(node, NULL, &request), CLIENT_PENDING);
 }
 
 /* The log has this call for the request of that number. Returns whether the lane takes it. */
-static bool commit(uint64_t number, const struct kv_call *call)
+static bool commit(uint64_t number, const struct kv_op *op)
 {
-    struct kv_command command = kv_command_of(call), decoded;
+    struct kv_record command = kv_record_of(op), decoded;
 
     command.has_identity = true;
     command.client = IDENTITY;
     command.sequence = number;
-    uint8_t *bytes = malloc(kv_command_size(&command));
+    uint8_t *bytes = malloc(kv_record_size(&command));
     ck_assert_ptr_nonnull(bytes);
-    ck_assert_uint_gt(kv_command_decode(bytes, kv_command_encode(&command, bytes), &decoded), 0);
+    ck_assert_uint_gt(kv_record_decode(bytes, kv_record_encode(&command, bytes), &decoded), 0);
     const bool is_taken = node_apply_forwarded(node, (struct raft_pos){ TERM, 9 }, 0, &decoded);
     free(bytes);
     return is_taken;
@@ -83,19 +83,19 @@ static enum node_outcome outcome_of(uint64_t number)
 /* As a leader of release 0.2.0 logs it for a script that has written nothing. */
 START_TEST(an_entry_that_only_moves_the_clock_is_no_answer)
 {
-    const struct kv_call nothing = call_of(KV_CALL_SAY, "", 0);
-    const struct kv_call read = call_of(KV_CALL_GET, "key", 0);
+    const struct kv_op nothing = call_of(KV_OP_LITERAL, "", 0);
+    const struct kv_op read = call_of(KV_OP_GET, "key", 0);
     uint8_t bytes[128];
-    const struct kv_call program = {
-        .opcode = KV_CALL_TOGETHER,
+    const struct kv_op program = {
+        .opcode = KV_OP_MULTI,
         .count = 1,
         .arguments = bytes,
-        .arguments_size = kv_argument_size(kv_call_size(&nothing)),
+        .arguments_size = kv_argument_size(kv_op_size(&nothing)),
     };
 
-    kv_call_encode_argument(&nothing, bytes);
+    kv_op_encode_argument(&nothing, bytes);
     open_lane(_i == 0 ? LANE_SCRIPTS : LANE_REQUESTS);
-    forward(_i == 0 ? REQUEST_SCRIPT : REQUEST_CALL, &read);
+    forward(_i == 0 ? REQUEST_SCRIPT : REQUEST_OP, &read);
     ck_assert(!commit(0, &program));
     ck_assert_int_eq(outcome_of(0), FORWARDED_OPEN);
 }
@@ -104,20 +104,20 @@ END_TEST
 /* A read, and two writes behind it. The second time, a snapshot has brought the first write. */
 START_TEST(a_read_from_before_a_snapshot_is_not_answered_after_it)
 {
-    const struct kv_call read = call_of(KV_CALL_GET, "key", 0);
-    const struct kv_call write = call_of(KV_CALL_SET, "key", 1);
+    const struct kv_op read = call_of(KV_OP_GET, "key", 0);
+    const struct kv_op write = call_of(KV_OP_SET, "key", 1);
 
     open_lane(LANE_REQUESTS);
-    forward(REQUEST_CALL, &read);
-    forward(REQUEST_CALL, &write);
+    forward(REQUEST_OP, &read);
+    forward(REQUEST_OP, &write);
     if (_i == 0) {
         ck_assert(commit(1, &write));
     } else {
-        kv_call(node->kv, &write, NULL);
+        kv_op_apply(node->kv, &write, NULL);
         node_miss_entries(node);
     }
-    forward(REQUEST_CALL, &read);
-    forward(REQUEST_CALL, &write);
+    forward(REQUEST_OP, &read);
+    forward(REQUEST_OP, &write);
     ck_assert(commit(3, &write));
     ck_assert_int_eq(outcome_of(0), _i == 0 ? FORWARDED_ANSWERED : FORWARDED_REFUSED);
     ck_assert_int_eq(outcome_of(1), _i == 0 ? FORWARDED_ANSWERED : FORWARDED_MISSED);
@@ -129,15 +129,15 @@ END_TEST
 START_TEST(long_answers_do_not_cost_a_plain_write_its_own)
 {
     const uint32_t count = 8, size = LANE_KEPT_BYTES_MAX / count - RELAY_PIECE_SIZE;
-    const struct kv_call fill = call_of(KV_CALL_SET, "long", size);
-    const struct kv_call read = call_of(KV_CALL_GET, "long", 0);
-    const struct kv_call write = call_of(KV_CALL_SET, "key", 1);
+    const struct kv_op fill = call_of(KV_OP_SET, "long", size);
+    const struct kv_op read = call_of(KV_OP_GET, "long", 0);
+    const struct kv_op write = call_of(KV_OP_SET, "key", 1);
 
-    kv_call(node->kv, &fill, NULL);
+    kv_op_apply(node->kv, &fill, NULL);
     open_lane(LANE_REQUESTS);
     for (uint32_t i = 0; i <= count; i++)
-        forward(REQUEST_CALL, &read);
-    forward(REQUEST_CALL, &write);
+        forward(REQUEST_OP, &read);
+    forward(REQUEST_OP, &write);
     ck_assert(commit(count + 1, &write));
     ck_assert_int_eq(outcome_of(count - 1), FORWARDED_ANSWERED);
     ck_assert_int_eq(outcome_of(count), FORWARDED_REFUSED);

@@ -34,18 +34,18 @@ static const uint8_t *exactly(const uint8_t *bytes, size_t size)
     .count = 2, .arguments_size = 8 + sizeof(a) - 1 + sizeof(b) - 1, .pair = { VALUE(a), VALUE(b) }
 
 static const struct request requests[] = {
-    { .call = { KV_CALL_SET, KV_AT_FROM_NOW, 99, { INT64_MAX }, TWO("k", "a value") } },
-    { .call = { KV_CALL_SET, TWO("", "") } },
-    { .noreply = true, .call = { KV_CALL_SET, TWO("\0\r\n \xff", "\0") } },
-    { .call = { KV_CALL_SET_VERSION, .numbers = { 0, 0x1122334455667788 }, TWO("k", "v") } },
-    { .may_be_held = true, .call = { KV_CALL_DELETE, ONE("k") } },
-    { .rights = 77, .call = { KV_CALL_GET, ONE("k") } },
-    { .rights = 0x1122334455667788, .call = { KV_CALL_GET, ONE("k") } },
-    { .call = { KV_CALL_SET, KV_IF_ABSENT, 99, TWO("k", "v") } },
-    { .call = { KV_CALL_DELETE, TWO("k", "l") } },
-    { .call = { KV_CALL_ADD, .numbers = { -7 }, ONE("key") } },
-    { .call = { KV_CALL_GET, ONE("k") } },
-    { .type = REQUEST_SCRIPT, .call = { (enum kv_opcode)1024, ONE("return 1") } },
+    { .op = { KV_OP_SET, KV_AT_FROM_NOW, 99, { INT64_MAX }, TWO("k", "a value") } },
+    { .op = { KV_OP_SET, TWO("", "") } },
+    { .noreply = true, .op = { KV_OP_SET, TWO("\0\r\n \xff", "\0") } },
+    { .op = { KV_OP_CAS, .numbers = { 0, 0x1122334455667788 }, TWO("k", "v") } },
+    { .may_be_held = true, .op = { KV_OP_DEL, ONE("k") } },
+    { .rights = 77, .op = { KV_OP_GET, ONE("k") } },
+    { .rights = 0x1122334455667788, .op = { KV_OP_GET, ONE("k") } },
+    { .op = { KV_OP_SET, KV_IF_ABSENT, 99, TWO("k", "v") } },
+    { .op = { KV_OP_DEL, TWO("k", "l") } },
+    { .op = { KV_OP_INCRBY, .numbers = { -7 }, ONE("key") } },
+    { .op = { KV_OP_GET, ONE("k") } },
+    { .type = REQUEST_SCRIPT, .op = { (enum kv_opcode)1024, ONE("return 1") } },
     { .type = REQUEST_INDEX, .term = 7 },
     { .type = REQUEST_INDEX },
 };
@@ -61,15 +61,15 @@ static void check_same(const struct request *got, const struct request *expected
     ck_assert(!got->noreply); /* each is answered, or nobody knew which answer is whose */
     ck_assert_uint_eq(got->term, expected->term);
     ck_assert_uint_eq(got->rights, expected->rights);
-    ck_assert_int_eq(got->call.opcode, expected->call.opcode);
-    ck_assert_int_eq(got->call.options, expected->call.options);
-    ck_assert_int_eq(got->call.numbers[0], expected->call.numbers[0]);
-    ck_assert_int_eq(got->call.numbers[1], expected->call.numbers[1]);
-    ck_assert_uint_eq(got->call.count, expected->call.count);
-    for (uint32_t i = 0; i < got->call.count; i++) {
-        ck_assert(kv_call_next(&got->call, &offset, &argument));
-        ck_assert_uint_eq(argument.size, expected->call.pair[i].size);
-        ck_assert_int_eq(memcmp(argument.bytes, expected->call.pair[i].bytes, argument.size), 0);
+    ck_assert_int_eq(got->op.opcode, expected->op.opcode);
+    ck_assert_int_eq(got->op.options, expected->op.options);
+    ck_assert_int_eq(got->op.numbers[0], expected->op.numbers[0]);
+    ck_assert_int_eq(got->op.numbers[1], expected->op.numbers[1]);
+    ck_assert_uint_eq(got->op.count, expected->op.count);
+    for (uint32_t i = 0; i < got->op.count; i++) {
+        ck_assert(kv_op_next(&got->op, &offset, &argument));
+        ck_assert_uint_eq(argument.size, expected->op.pair[i].size);
+        ck_assert_int_eq(memcmp(argument.bytes, expected->op.pair[i].bytes, argument.size), 0);
     }
 }
 
@@ -114,9 +114,9 @@ START_TEST(the_longest_value_arrives)
 
     ck_assert(value != NULL && bytes != NULL);
     for (uint32_t more = 0; more < 2; more++) {
-        struct request request = { .call = { .opcode = KV_CALL_SET } };
-        kv_call_add(&request.call, (const uint8_t *)"k", 1);
-        kv_call_add(&request.call, value, KV_VALUE_SIZE_MAX + more);
+        struct request request = { .op = { .opcode = KV_OP_SET } };
+        kv_op_add(&request.op, (const uint8_t *)"k", 1);
+        kv_op_add(&request.op, value, KV_VALUE_SIZE_MAX + more);
         const struct relay_request made = relay_make_request(&request);
         relay_encode_request(&made, bytes, NULL);
         ck_assert_int_eq(relay_decode_request(bytes, made.size, &got, &needed, NULL),

@@ -27,8 +27,8 @@ static bool is(const struct kv_argument *argument, const char *word)
     return argument->size == strlen(word) && memcmp(argument->bytes, word, argument->size) == 0;
 }
 
-static void call(void *context, const struct kv_argument *arguments, uint32_t count,
-                 struct script_flags flags, struct buffer *answer)
+static void op(void *context, const struct kv_argument *arguments, uint32_t count,
+               struct script_flags flags, struct buffer *answer)
 {
     struct host *host = context;
     const struct kv_answer ok = { .type = KV_ANSWER_OK };
@@ -97,7 +97,7 @@ static void breathe(void *context)
 static void host_start(struct host *host)
 {
     const struct script_host functions = {
-        .context = host, .call = call, .note = note, .breathe = breathe
+        .context = host, .op = op, .note = note, .breathe = breathe
     };
 
     *host = (struct host){ .budget.now_ns = now_ns };

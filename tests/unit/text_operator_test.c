@@ -291,7 +291,7 @@ START_TEST(host_and_name_are_borrowed_where_they_lie)
     text_parse((const uint8_t *)save, sizeof(save) - 1, VALUE_MAX, &parsed);
     ck_assert_ptr_eq(parsed.request.name, save + 14);
     ck_assert_ptr_null(parsed.request.host);
-    ck_assert_uint_eq(parsed.request.call.count, 0);
+    ck_assert_uint_eq(parsed.request.op.count, 0);
     ck_assert(!parsed.request.noreply);
 }
 END_TEST

@@ -302,7 +302,7 @@ START_TEST(need_is_exact_for_a_value)
     ck_assert_uint_eq(parsed.need, 12 + 10 + 2);
     text_parse((const uint8_t *)input, 24, VALUE_MAX, &parsed);
     ck_assert_int_eq(parsed.status, TEXT_REQUEST);
-    ck_assert_ptr_eq(parsed.request.call.pair[1].bytes, input + 12); /* where it lies: no copy */
+    ck_assert_ptr_eq(parsed.request.op.pair[1].bytes, input + 12); /* where it lies: no copy */
 }
 END_TEST
 

@@ -88,34 +88,33 @@ static inline const char *transcript_name(const struct request *request)
         [REQUEST_TRANSFER] = "transfer",
         [REQUEST_SNAPSHOT_SAVE] = "snapshot-save",
     };
-    if (request->type != REQUEST_CALL)
+    if (request->type != REQUEST_OP)
         return names[request->type];
-    switch (request->call.opcode) {
-    case KV_CALL_SET:
+    switch (request->op.opcode) {
+    case KV_OP_SET:
         return "set";
-    case KV_CALL_SET_VERSION:
+    case KV_OP_CAS:
         return "cas";
-    case KV_CALL_DELETE:
+    case KV_OP_DEL:
         return "delete";
-    case KV_CALL_GET:
+    case KV_OP_GET:
         return "get";
     default:
-        return request->call.opcode == KV_CALL_GET_VERSION ? "getm" : "another call";
+        return request->op.opcode == KV_OP_GET_VERSION ? "getm" : "another call";
     }
 }
 
 static inline void transcript_say_request(struct transcript *script, const struct request *request)
 {
-    const struct kv_call *call = &request->call;
-    const struct kv_argument *key = &call->pair[0], *value = &call->pair[1];
+    const struct kv_op *op = &request->op;
+    const struct kv_argument *key = &op->pair[0], *value = &op->pair[1];
 
     transcript_say(script, "%s", transcript_name(request));
-    if (call->count > 0)
+    if (op->count > 0)
         transcript_say_bytes(script, "key", key->bytes, key->size);
-    if (call->count > 1) {
+    if (op->count > 1) {
         transcript_say_bytes(script, "value", value->bytes, value->size);
-        transcript_say(script, " ttl=%" PRId64 " compare=%" PRId64, call->numbers[0],
-                       call->numbers[1]);
+        transcript_say(script, " ttl=%" PRId64 " compare=%" PRId64, op->numbers[0], op->numbers[1]);
     }
     if (request->type >= REQUEST_MEMBERS)
         transcript_say_operands(script, request);

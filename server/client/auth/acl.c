@@ -481,78 +481,78 @@ bool rights_may_hear(const struct rights *rights, const struct kv_argument *chan
 
 /* What a call does to its i-th key, as Redis sees it: whether its answer tells the value, or what
  * depends on it, and whether it changes the key. 0: it tells only a size or a type. */
-static uint32_t access_by(const struct kv_call *call, uint32_t i)
+static uint32_t access_by(const struct kv_op *op, uint32_t i)
 {
-    switch (call->opcode) {
-    case KV_CALL_EXISTS:
-    case KV_CALL_LENGTH:
-    case KV_CALL_TYPE:
-    case KV_CALL_MEMORY:
-    case KV_CALL_ENCODING:
-    case KV_CALL_VERSION:
-    case KV_CALL_HEXISTS:
-    case KV_CALL_HLEN:
-    case KV_CALL_HSTRLEN:
-    case KV_CALL_LLEN:
-    case KV_CALL_SCARD:
-    case KV_CALL_SISMEMBER:
-    case KV_CALL_XLEN:
-    case KV_CALL_ZCARD:
+    switch (op->opcode) {
+    case KV_OP_EXISTS:
+    case KV_OP_STRLEN:
+    case KV_OP_TYPE:
+    case KV_OP_MEMORY_USAGE:
+    case KV_OP_OBJECT_ENCODING:
+    case KV_OP_WATCH:
+    case KV_OP_HEXISTS:
+    case KV_OP_HLEN:
+    case KV_OP_HSTRLEN:
+    case KV_OP_LLEN:
+    case KV_OP_SCARD:
+    case KV_OP_SISMEMBER:
+    case KV_OP_XLEN:
+    case KV_OP_ZCARD:
         return 0;
-    case KV_CALL_XREADGROUP:
+    case KV_OP_XREADGROUP:
         return READS;
-    case KV_CALL_ADD:
-    case KV_CALL_ADD_DECIMAL:
-    case KV_CALL_CHANGE_FIELDS:
-    case KV_CALL_GET_EXPIRE:
-    case KV_CALL_HINCRBY:
-    case KV_CALL_HINCRBYFLOAT:
-    case KV_CALL_LMPOP:
-    case KV_CALL_LPOP:
-    case KV_CALL_MOVE:
-    case KV_CALL_SET_BIT:
-    case KV_CALL_SPOP:
-    case KV_CALL_ZMPOP:
-    case KV_CALL_ZPOP:
+    case KV_OP_INCRBY:
+    case KV_OP_INCRBYFLOAT:
+    case KV_OP_BITFIELD:
+    case KV_OP_GETEX:
+    case KV_OP_HINCRBY:
+    case KV_OP_HINCRBYFLOAT:
+    case KV_OP_LMPOP:
+    case KV_OP_LPOP:
+    case KV_OP_MOVE:
+    case KV_OP_SETBIT:
+    case KV_OP_SPOP:
+    case KV_OP_ZMPOP:
+    case KV_OP_ZPOP:
         return READS | WRITES;
-    case KV_CALL_SET:
-    case KV_CALL_DELETE:
-        return WRITES | ((call->options & KV_WITH_OLD) != 0 ? READS : 0);
-    case KV_CALL_COMBINE_BITS:
-    case KV_CALL_SSTORE:
-    case KV_CALL_ZRANGESTORE:
-    case KV_CALL_ZSTORE:
+    case KV_OP_SET:
+    case KV_OP_DEL:
+        return WRITES | ((op->options & KV_WITH_OLD) != 0 ? READS : 0);
+    case KV_OP_BITOP:
+    case KV_OP_SSTORE:
+    case KV_OP_ZRANGESTORE:
+    case KV_OP_ZSTORE:
         return i == 0 ? WRITES : READS;
-    case KV_CALL_COPY:
+    case KV_OP_COPY:
         return i == 0 ? READS : WRITES;
-    case KV_CALL_RENAME:
-    case KV_CALL_LMOVE:
-    case KV_CALL_SMOVE:
+    case KV_OP_RENAME:
+    case KV_OP_LMOVE:
+    case KV_OP_SMOVE:
         return i == 0 ? READS | WRITES : WRITES;
     default:
-        return call->opcode < KV_CALL_GET ? WRITES : READS;
+        return op->opcode < KV_OP_GET ? WRITES : READS;
     }
 }
 
 /* Where the call that a command makes does not say all that Redis asks for. */
 static uint32_t more_access_by(const struct command *command)
 {
-    if (command->opcode == KV_CALL_GET_EXPIRE) /* without options, GETEX makes a GET */
+    if (command->opcode == KV_OP_GETEX) /* without options, GETEX makes a GET */
         return WRITES;
-    if (command->opcode == KV_CALL_ZADD && (command->options & KV_ADD_SCORE) != 0) /* ZINCRBY */
+    if (command->opcode == KV_OP_ZADD && (command->options & KV_ADD_SCORE) != 0) /* ZINCRBY */
         return READS;
     return 0;
 }
 
 /* EVAL: the source, then as many keys as the first number says. */
-static bool may_run_on_keys(const struct rights *rights, const struct kv_call *script,
+static bool may_run_on_keys(const struct rights *rights, const struct kv_op *script,
                             struct kv_argument *key, struct steps *steps)
 {
     const uint32_t access = (script->options & SCRIPT_READS_ONLY) != 0 ? READS : READS | WRITES;
     size_t offset = 0;
 
-    (void)kv_call_next(script, &offset, key);
-    for (int64_t i = 0; i < script->numbers[0] && kv_call_next(script, &offset, key); i++) {
+    (void)kv_op_next(script, &offset, key);
+    for (int64_t i = 0; i < script->numbers[0] && kv_op_next(script, &offset, key); i++) {
         (void)steps_piece(steps, key->size + rights->size);
         if (!may_touch(rights, key, access))
             return false;
@@ -569,24 +569,24 @@ static const char *narrow(const struct rights *rights, struct command_scratch *s
     const char *word, *pattern;
     uint32_t at = 0, count = 0;
 
-    if (scratch->call.count == 0)
-        call_add(scratch, &any);
+    if (scratch->op.count == 0)
+        op_add(scratch, &any);
     while ((word = rights_next(rights, "~%", &at)) != NULL) {
         if ((access_of(word, &pattern) & READS) == 0)
             continue;
-        call_add(scratch,
-                 &(struct kv_argument){ (const uint8_t *)pattern, (uint32_t)strlen(pattern) });
+        op_add(scratch,
+               &(struct kv_argument){ (const uint8_t *)pattern, (uint32_t)strlen(pattern) });
         count++;
     }
     if (count == 0)
-        call_add(scratch, &none);
-    return call_make(scratch, request);
+        op_add(scratch, &none);
+    return op_make(scratch, request);
 }
 
-const char *rights_check_call(const struct rights *rights, const struct command *command,
-                              struct command_scratch *scratch, struct request *request)
+const char *rights_check_op(const struct rights *rights, const struct command *command,
+                            struct command_scratch *scratch, struct request *request)
 {
-    const struct kv_call *call = &request->call;
+    const struct kv_op *op = &request->op;
     struct kv_argument *argument = &scratch->denied;
     size_t offset = 0;
 
@@ -594,21 +594,21 @@ const char *rights_check_call(const struct rights *rights, const struct command 
         return NULL;
     *argument = (struct kv_argument){ (const uint8_t *)"*", 1 };
     if (request->type == REQUEST_SCRIPT)
-        return may_run_on_keys(rights, call, argument, scratch->steps) ? NULL : no_key;
-    if (call->opcode == KV_CALL_PUBLISH) {
-        (void)kv_call_next(call, &offset, argument);
+        return may_run_on_keys(rights, op, argument, scratch->steps) ? NULL : no_key;
+    if (op->opcode == KV_OP_PUBLISH) {
+        (void)kv_op_next(op, &offset, argument);
         return rights_may_hear(rights, argument, false) ? NULL : rights_no_channel;
     }
-    if (call->opcode == KV_CALL_CLEAR || call->opcode == KV_CALL_SWAP)
+    if (op->opcode == KV_OP_FLUSHDB || op->opcode == KV_OP_SWAPDB)
         return access_to(rights, "*") == (READS | WRITES) ? NULL : no_key;
-    if (call->opcode == KV_CALL_RANDOM)
+    if (op->opcode == KV_OP_RANDOMKEY)
         return may_read_all(rights) ? NULL : no_key;
-    if (call->opcode == KV_CALL_SCAN || call->opcode == KV_CALL_FIND)
+    if (op->opcode == KV_OP_SCAN || op->opcode == KV_OP_KEYS)
         return may_read_all(rights) ? NULL : narrow(rights, scratch, request);
-    for (uint32_t i = 0; kv_call_next(call, &offset, argument); i++) {
+    for (uint32_t i = 0; kv_op_next(op, &offset, argument); i++) {
         (void)steps_piece(scratch->steps, argument->size + rights->size);
-        if (kv_call_has_key_at(call, i) &&
-            (!may_touch(rights, argument, access_by(call, i) | more_access_by(command)) ||
+        if (kv_op_has_key_at(op, i) &&
+            (!may_touch(rights, argument, access_by(op, i) | more_access_by(command)) ||
              (kv_is_changes(argument) && !may_read_all(rights)))) /* it names all keys */
             return no_key;
     }
@@ -619,16 +619,16 @@ const char *rights_check_call(const struct rights *rights, const struct command 
 static const char *name_of_call(enum kv_opcode opcode)
 {
     switch (opcode) {
-    case KV_CALL_SET:
+    case KV_OP_SET:
         return "set";
-    case KV_CALL_SET_VERSION:
+    case KV_OP_CAS:
         return "raftkv.cas";
-    case KV_CALL_DELETE:
+    case KV_OP_DEL:
         return "del";
-    case KV_CALL_GET:
+    case KV_OP_GET:
         return "get";
     default:
-        assert(opcode == KV_CALL_GET_VERSION);
+        assert(opcode == KV_OP_GET_VERSION);
         return "raftkv.getv";
     }
 }
@@ -637,8 +637,8 @@ static const char *name_of_call(enum kv_opcode opcode)
 static const char *find_denied(const struct rights *rights, const struct request *request)
 {
     switch (request->type) {
-    case REQUEST_CALL: {
-        const char *name = name_of_call(request->call.opcode);
+    case REQUEST_OP: {
+        const char *name = name_of_call(request->op.opcode);
         return may_run_named(rights, name) ? NULL : name;
     }
     case REQUEST_VERSION: /* HELLO tells as much */
@@ -672,10 +672,10 @@ const char *rights_check_text(const struct rights *rights, const struct request 
         *denied = (struct kv_argument){ (const uint8_t *)name, (uint32_t)strlen(name) };
         return "this user may not run this command";
     }
-    if (request->type != REQUEST_CALL)
+    if (request->type != REQUEST_OP)
         return NULL;
-    (void)kv_call_next(&request->call, &offset, denied);
-    return may_touch(rights, denied, access_by(&request->call, 0)) ? NULL : no_text_key;
+    (void)kv_op_next(&request->op, &offset, denied);
+    return may_touch(rights, denied, access_by(&request->op, 0)) ? NULL : no_text_key;
 }
 
 const char *rights_reason(const char *error)

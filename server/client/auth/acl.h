@@ -80,8 +80,8 @@ bool rights_accept(const struct rights *rights, const struct kv_argument *passwo
  * lists only those that may be read. */
 const char *rights_check_command(const struct command *command, const struct command_input *input,
                                  struct command_scratch *scratch);
-const char *rights_check_call(const struct rights *rights, const struct command *command,
-                              struct command_scratch *scratch, struct request *request);
+const char *rights_check_op(const struct rights *rights, const struct command *command,
+                            struct command_scratch *scratch, struct request *request);
 /* The same for a request of the text protocol. `denied`: as in struct command_scratch. */
 const char *rights_check_text(const struct rights *rights, const struct request *request,
                               struct kv_argument *denied);

@@ -48,10 +48,10 @@ static enum step ask(struct client *client)
 {
     const struct kv_argument nothing = { (const uint8_t *)"", 0 };
     const struct request request = {
-        .type = REQUEST_CALL,
+        .type = REQUEST_OP,
         .noreply = true,
         .is_for_this_node = true,
-        .call = { .opcode = KV_CALL_SAY, .count = 1, .pair = { nothing } },
+        .op = { .opcode = KV_OP_LITERAL, .count = 1, .pair = { nothing } },
     };
 
     if (!input_may_answer(client))

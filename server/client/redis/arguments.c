@@ -15,7 +15,7 @@ const char command_wrong_count[] = "ERR wrong number of arguments for";
 const char command_channel_too_long[] = "ERR a channel or pattern has at most 1024 bytes here";
 _Static_assert(KV_CHANNEL_SIZE_MAX == 1024, "as the error says");
 const char command_too_large[] = "ERR a command or transaction has at most 256 MiB: split it";
-_Static_assert(KV_CALL_SIZE_MAX == 256 << 20, "as the error says");
+_Static_assert(KV_OP_SIZE_MAX == 256 << 20, "as the error says");
 const char command_no_number[] = "ERR value is not an integer or out of range";
 
 static uint8_t to_lower(uint8_t byte)
@@ -98,12 +98,12 @@ void command_scratch_release(struct command_scratch *scratch)
     *scratch = (struct command_scratch){ 0 };
 }
 
-void call_begin(const struct command_input *input, struct command_scratch *scratch,
-                enum kv_opcode opcode)
+void op_begin(const struct command_input *input, struct command_scratch *scratch,
+              enum kv_opcode opcode)
 {
     scratch->size = 0;
     scratch->steps = input->steps;
-    scratch->call = (struct kv_call){
+    scratch->op = (struct kv_op){
         .opcode = opcode,
         .value_max = input->value_max,
         .database = input->database,
@@ -127,75 +127,73 @@ static inline void copy(struct command_scratch *scratch, const struct kv_argumen
         (void)encode_argument(argument, room, scratch->steps);
 }
 
-void call_add_copy(struct command_scratch *scratch, const struct kv_argument *argument)
+void op_add_copy(struct command_scratch *scratch, const struct kv_argument *argument)
 {
-    struct kv_call *call = &scratch->call;
+    struct kv_op *op = &scratch->op;
 
-    for (uint32_t i = 0, borrowed = scratch->size == 0 ? call->count : 0; i < borrowed; i++)
-        copy(scratch, &call->pair[i]);
+    for (uint32_t i = 0, borrowed = scratch->size == 0 ? op->count : 0; i < borrowed; i++)
+        copy(scratch, &op->pair[i]);
     copy(scratch, argument);
-    call->count++;
+    op->count++;
 }
 
-void call_add(struct command_scratch *scratch, const struct kv_argument *argument)
+void op_add(struct command_scratch *scratch, const struct kv_argument *argument)
 {
-    if (scratch->size == 0 && scratch->call.count < 2)
-        kv_call_add(&scratch->call, argument->bytes, argument->size);
+    if (scratch->size == 0 && scratch->op.count < 2)
+        kv_op_add(&scratch->op, argument->bytes, argument->size);
     else
-        call_add_copy(scratch, argument);
+        op_add_copy(scratch, argument);
 }
 
-void call_add_all(const struct command_input *input, struct command_scratch *scratch,
-                  uint32_t first)
+void op_add_all(const struct command_input *input, struct command_scratch *scratch, uint32_t first)
 {
     for (uint32_t i = first; i < input->count; i++) /* the copies count steps */
-        call_add(scratch, &input->arguments[i]);
+        op_add(scratch, &input->arguments[i]);
 }
 
-void call_add_encoded(struct command_scratch *scratch, const uint8_t *bytes, size_t size,
-                      uint32_t count)
+void op_add_encoded(struct command_scratch *scratch, const uint8_t *bytes, size_t size,
+                    uint32_t count)
 {
     if (size == 0)
         return;
     steps_copy(scratch->steps, add_room(scratch, size), bytes, size);
-    scratch->call.count += count;
+    scratch->op.count += count;
 }
 
-void call_add_call(struct command_scratch *scratch, const struct kv_call *call)
+void op_add_op(struct command_scratch *scratch, const struct kv_op *op)
 {
-    encode_inner_call(call, add_room(scratch, kv_argument_size(kv_call_size(call))),
-                      scratch->steps);
-    scratch->call.count++;
+    encode_inner_op(op, add_room(scratch, kv_argument_size(kv_op_size(op))), scratch->steps);
+    scratch->op.count++;
 }
 
-const char *call_make_script(struct command_scratch *scratch, enum request_type type,
-                             struct request *request)
+const char *op_make_script(struct command_scratch *scratch, enum request_type type,
+                           struct request *request)
 {
-    struct kv_call *call = &scratch->call;
+    struct kv_op *op = &scratch->op;
 
     if (scratch->size > 0) {
-        call->arguments = scratch->bytes;
-        call->arguments_size = scratch->size;
+        op->arguments = scratch->bytes;
+        op->arguments_size = scratch->size;
     }
-    if (kv_call_size(call) > KV_CALL_SIZE_MAX)
+    if (kv_op_size(op) > KV_OP_SIZE_MAX)
         return command_too_large;
-    *request = (struct request){ .type = type, .call = *call };
+    *request = (struct request){ .type = type, .op = *op };
     return NULL;
 }
 
 static bool is_proper(const struct command_scratch *scratch)
 {
-    if (scratch->call.arguments_size < KV_BREATH_BYTES)
-        return kv_call_is_proper(&scratch->call);
+    if (scratch->op.arguments_size < KV_BREATH_BYTES)
+        return kv_op_is_valid(&scratch->op);
     const struct kv_breath breath = breath_of(scratch->steps);
-    return kv_call_check(&scratch->call, &breath);
+    return kv_op_check(&scratch->op, &breath);
 }
 
-const char *call_make(struct command_scratch *scratch, struct request *request)
+const char *op_make(struct command_scratch *scratch, struct request *request)
 {
-    const char *error = call_make_script(scratch, REQUEST_CALL, request);
+    const char *error = op_make_script(scratch, REQUEST_OP, request);
 
-    if (error == NULL && kv_command_type_of(&scratch->call) == KV_CALL && !is_proper(scratch))
+    if (error == NULL && kv_record_type_of(&scratch->op) == KV_RECORD_OP && !is_proper(scratch))
         return "ERR not offered with these arguments"; /* it would stop every node */
     return error;
 }

@@ -21,24 +21,23 @@ bool argument_number(const struct kv_argument *argument, int64_t *number);
 const char *command_check_database(const struct command_input *input, int64_t number);
 
 /* Begins a call for the input's database. Add arguments, set options and numbers in scratch->call,
- * and then turn it into a request with call_make(). */
-void call_begin(const struct command_input *input, struct command_scratch *scratch,
-                enum kv_opcode opcode);
-void call_add(struct command_scratch *scratch, const struct kv_argument *argument);
+ * and then turn it into a request with op_make(). */
+void op_begin(const struct command_input *input, struct command_scratch *scratch,
+              enum kv_opcode opcode);
+void op_add(struct command_scratch *scratch, const struct kv_argument *argument);
 /* The same for an argument whose bytes do not stay valid until the owner gets the request. */
-void call_add_copy(struct command_scratch *scratch, const struct kv_argument *argument);
+void op_add_copy(struct command_scratch *scratch, const struct kv_argument *argument);
 /* Adds all arguments of the input from `first` on. */
-void call_add_all(const struct command_input *input, struct command_scratch *scratch,
-                  uint32_t first);
+void op_add_all(const struct command_input *input, struct command_scratch *scratch, uint32_t first);
 /* For calls whose arguments are all encoded. These add `count` encoded arguments, and a call as one
  * argument. */
-void call_add_encoded(struct command_scratch *scratch, const uint8_t *bytes, size_t size,
-                      uint32_t count);
-void call_add_call(struct command_scratch *scratch, const struct kv_call *call);
-const char *call_make(struct command_scratch *scratch, struct request *request);
+void op_add_encoded(struct command_scratch *scratch, const uint8_t *bytes, size_t size,
+                    uint32_t count);
+void op_add_op(struct command_scratch *scratch, const struct kv_op *op);
+const char *op_make(struct command_scratch *scratch, struct request *request);
 /* The same for requests that are not calls to the store: REQUEST_SCRIPT or REQUEST_SCRIPTS. */
-const char *call_make_script(struct command_scratch *scratch, enum request_type type,
-                             struct request *request);
+const char *op_make_script(struct command_scratch *scratch, enum request_type type,
+                           struct request *request);
 
 /* Formats an error as "<text> '<command>' command". */
 const char *command_error(const struct command *command, struct command_scratch *scratch,

@@ -11,12 +11,12 @@
 #include "server/client/redis/script_op.h"
 
 /* What answers the command: the store, a script, or this layer. */
-#define CALL(opcode_) .opcode = KV_CALL_##opcode_
+#define CALL(opcode_) .opcode = KV_OP_##opcode_
 #define SCRIPT(opcode_) .opcode = SCRIPT_##opcode_
 #define HERE(function) .answer = session_##function, NULL, 0
 #define WORDS_OF(command) .answer = session_run_subcommand, session_##command, 0
 /* The store, and this layer to HELP alone. */
-#define HELP_OR(opcode_) .answer = session_run_subcommand, session_object, KV_CALL_##opcode_
+#define HELP_OR(opcode_) .answer = session_run_subcommand, session_object, KV_OP_##opcode_
 #define BITS(...) ((const uint16_t[WORDS_MAX]){ __VA_ARGS__ })
 #define EXPIRE_IF BITS(KV_IF_ABSENT, KV_IF_PRESENT, KV_IF_LATER, KV_IF_EARLIER)
 
@@ -30,7 +30,7 @@
 #define BLOCKING COMMAND_BLOCKING
 
 static const struct command commands[] = {
-    { "acl", "value [value+]", .answer = session_run_subcommand, session_acl, KV_CALL_SET_USER,
+    { "acl", "value [value+]", .answer = session_run_subcommand, session_acl, KV_OP_ACL_SETUSER,
       NO_MULTI, "server", "6.0.0",
       "manage users and their rights: SETUSER GETUSER DELUSER LIST USERS WHOAMI CAT GENPASS LOG",
       .make = make_acl },
@@ -40,16 +40,16 @@ static const struct command commands[] = {
       "refused, since raftkv is no Redis Cluster" },
     { "auth", "value [value]", HERE(auth), FAST | NO_MULTI | NO_AUTH, "connection", "1.0.0",
       "log in with a password, or with a user and a password" },
-    { "bitcount", "key [number number [BYTE|BIT]]", CALL(COUNT_BITS), 0, "bitmap", "2.6.0",
+    { "bitcount", "key [number number [BYTE|BIT]]", CALL(BITCOUNT), 0, "bitmap", "2.6.0",
       "count the bits of a string that are 1", .numbers = { 0, -1 }, .bits = BITS(0, KV_IN_BITS) },
-    { "bitfield", "key [value+]", CALL(CHANGE_FIELDS), 0, "bitmap", "3.2.0",
+    { "bitfield", "key [value+]", CALL(BITFIELD), 0, "bitmap", "3.2.0",
       "read and change integers of any width within a string: GET SET INCRBY OVERFLOW",
       .make = make_bitfield },
-    { "bitfield_ro", "key [value+]", CALL(GET_FIELDS), FAST, "bitmap", "6.0.0",
+    { "bitfield_ro", "key [value+]", CALL(BITFIELD_RO), FAST, "bitmap", "6.0.0",
       "read integers of any width within a string: GET", .make = make_bitfield },
-    { "bitop", "(AND|OR|XOR|NOT) key key+", CALL(COMBINE_BITS), 0, "bitmap", "2.6.0",
+    { "bitop", "(AND|OR|XOR|NOT) key key+", CALL(BITOP), 0, "bitmap", "2.6.0",
       "combine strings bit by bit, and store the result: AND OR XOR NOT", .make = make_bitop },
-    { "bitpos", "key wanted [number [last [BYTE|BIT]]]", CALL(FIND_BIT), 0, "bitmap", "2.8.7",
+    { "bitpos", "key wanted [number [last [BYTE|BIT]]]", CALL(BITPOS), 0, "bitmap", "2.8.7",
       "find the first bit of a string that is 0, or 1", .numbers = { 0, -1 },
       .bits = BITS(0, KV_IN_BITS) },
     { "blmove", "key key (LEFT|RIGHT) (LEFT|RIGHT) timeout", CALL(LMOVE), BLOCKING, "list", "6.2.0",
@@ -87,12 +87,12 @@ static const struct command commands[] = {
       "RESETSTAT" },
     { "copy", "key key [DB number] [REPLACE]", CALL(COPY), 0, "generic", "6.2.0",
       "copy a value to another key", .make = make_copy },
-    { "dbsize", "", CALL(KEYS), FAST, "server", "1.0.0", "count the keys of this database" },
-    { "decr", "key", CALL(ADD), FAST, "string", "1.0.0", "subtract 1 from the integer in a string",
-      .numbers = { -1 } },
-    { "decrby", "key number", CALL(ADD), FAST, "string", "1.0.0",
+    { "dbsize", "", CALL(DBSIZE), FAST, "server", "1.0.0", "count the keys of this database" },
+    { "decr", "key", CALL(INCRBY), FAST, "string", "1.0.0",
+      "subtract 1 from the integer in a string", .numbers = { -1 } },
+    { "decrby", "key number", CALL(INCRBY), FAST, "string", "1.0.0",
       "subtract a number from the integer in a string", .make = make_decrby },
-    { "del", "key+", CALL(DELETE), PLAIN, "generic", "1.0.0", "delete keys" },
+    { "del", "key+", CALL(DEL), PLAIN, "generic", "1.0.0", "delete keys" },
     { "discard", "", HERE(discard), FAST | NO_MULTI | AT_ONCE, "transactions", "2.0.0",
       "drop the commands queued since MULTI" },
     { "echo", "value", HERE(echo), FAST, "connection", "1.0.0", "return the argument",
@@ -117,25 +117,25 @@ static const struct command commands[] = {
     { "expireat", "key unix-seconds [NX] [XX] [GT] [LT]", CALL(EXPIRE), FAST, "generic", "1.2.0",
       "let a key expire at a Unix time in seconds: NX XX GT LT", .bits = EXPIRE_IF,
       .make = make_expire },
-    { "expiretime", "key", CALL(EXPIRY), FAST, "generic", "7.0.0",
+    { "expiretime", "key", CALL(TTL), FAST, "generic", "7.0.0",
       "return the Unix time in seconds at which a key expires",
       .options = KV_AT_UNIX | KV_IN_SECONDS },
-    { "flushall", "[ASYNC|SYNC]", CALL(CLEAR), 0, "server", "1.0.0",
+    { "flushall", "[ASYNC|SYNC]", CALL(FLUSHDB), 0, "server", "1.0.0",
       "delete all keys of all databases", .bits = BITS(0, 0), .make = make_flushall },
-    { "flushdb", "[ASYNC|SYNC]", CALL(CLEAR), 0, "server", "1.0.0",
+    { "flushdb", "[ASYNC|SYNC]", CALL(FLUSHDB), 0, "server", "1.0.0",
       "delete all keys of this database", .bits = BITS(0, 0) },
     { "function", "value [value+]", HERE(function), 0, "scripting", "7.0.0",
       "accept FLUSH and do nothing, since raftkv has no functions" },
     { "get", "key", CALL(GET), FAST | PLAIN, "string", "1.0.0",
       "return the string that a key holds" },
-    { "getbit", "key bit-offset", CALL(GET_BIT), FAST, "bitmap", "2.2.0",
+    { "getbit", "key bit-offset", CALL(GETBIT), FAST, "bitmap", "2.2.0",
       "return one bit of a string" },
-    { "getdel", "key", CALL(DELETE), FAST, "string", "6.2.0", "delete a key and return its string",
+    { "getdel", "key", CALL(DEL), FAST, "string", "6.2.0", "delete a key and return its string",
       .options = KV_WITH_OLD },
-    { "getex", "key [PERSIST|EX seconds|PX ms|EXAT unix-seconds|PXAT unix-ms]", CALL(GET_EXPIRE),
-      FAST, "string", "6.2.0", "return a string and change its expiry", .bits = BITS(KV_AT_NEVER),
+    { "getex", "key [PERSIST|EX seconds|PX ms|EXAT unix-seconds|PXAT unix-ms]", CALL(GETEX), FAST,
+      "string", "6.2.0", "return a string and change its expiry", .bits = BITS(KV_AT_NEVER),
       .make = make_getex },
-    { "getrange", "key number number", CALL(GET_RANGE), 0, "string", "2.4.0",
+    { "getrange", "key number number", CALL(GETRANGE), 0, "string", "2.4.0",
       "return the bytes of a string between two offsets" },
     { "getset", "key value", CALL(SET), FAST, "string", "1.0.0",
       "store a string and return the one that it replaces", .options = KV_WITH_OLD },
@@ -172,19 +172,19 @@ static const struct command commands[] = {
       "return the length of the value in a field of a hash" },
     { "hvals", "key", CALL(HGETALL), 0, "hash", "2.0.0",
       "return the values of all fields of a hash", .options = KV_ONLY_VALUES },
-    { "incr", "key", CALL(ADD), FAST, "string", "1.0.0", "add 1 to the integer in a string",
+    { "incr", "key", CALL(INCRBY), FAST, "string", "1.0.0", "add 1 to the integer in a string",
       .numbers = { 1 } },
-    { "incrby", "key number", CALL(ADD), FAST, "string", "1.0.0",
+    { "incrby", "key number", CALL(INCRBY), FAST, "string", "1.0.0",
       "add a number to the integer in a string" },
-    { "incrbyfloat", "key value", CALL(ADD_DECIMAL), FAST, "string", "2.6.0",
+    { "incrbyfloat", "key value", CALL(INCRBYFLOAT), FAST, "string", "2.6.0",
       "add a decimal to the number in a string, exactly" },
     { "info", "[value+]", HERE(ask_status), 0, "server", "1.0.0", "return facts about this node" },
-    { "keys", "value", CALL(FIND), 0, "generic", "1.0.0",
+    { "keys", "value", CALL(KEYS), 0, "generic", "1.0.0",
       "return all keys of this database that match a pattern" },
     { "latency", "value [value+]", WORDS_OF(latency), 0, "server", "2.8.13",
       "report no latency events, since raftkv records none: HISTORY LATEST RESET HISTOGRAM "
       "DOCTOR" },
-    { "lcs", "key key [LEN] [IDX] [MINMATCHLEN number] [WITHMATCHLEN]", CALL(COMMON), 0, "string",
+    { "lcs", "key key [LEN] [IDX] [MINMATCHLEN number] [WITHMATCHLEN]", CALL(LCS), 0, "string",
       "7.0.0",
       "find the longest common subsequence of two strings: LEN IDX MINMATCHLEN WITHMATCHLEN",
       .make = make_lcs },
@@ -217,20 +217,19 @@ static const struct command commands[] = {
     { "ltrim", "key number number", CALL(LTRIM), 0, "list", "1.0.0",
       "keep only the elements of a list between two indexes" },
     { "memory", "value [key [SAMPLES number]]", .answer = session_run_subcommand, session_memory,
-      KV_CALL_MEMORY, 0, "server", "4.0.0",
+      KV_OP_MEMORY_USAGE, 0, "server", "4.0.0",
       "estimate the memory of a key, or of this node: USAGE STATS DOCTOR PURGE MALLOC-STATS",
       .make = make_memory },
-    { "mget", "key+", CALL(GET_MANY), FAST, "string", "1.0.0",
-      "return the strings of several keys" },
+    { "mget", "key+", CALL(MGET), FAST, "string", "1.0.0", "return the strings of several keys" },
     { "move", "key number", CALL(MOVE), FAST, "generic", "1.0.0", "move a key to another database",
       .make = make_move },
-    { "mset", "(key value)+", CALL(SET_MANY), 0, "string", "1.0.1",
+    { "mset", "(key value)+", CALL(MSET), 0, "string", "1.0.1",
       "store strings in several keys at once" },
-    { "msetnx", "(key value)+", CALL(SET_MANY), 0, "string", "1.0.1",
+    { "msetnx", "(key value)+", CALL(MSET), 0, "string", "1.0.1",
       "store strings in several keys, only if none of the keys exists", .options = KV_IF_ABSENT },
     { "multi", "", HERE(multi), FAST | NO_MULTI | AT_ONCE, "transactions", "1.2.0",
       "begin a transaction, whose commands are queued until EXEC" },
-    { "object", "value [key]", HELP_OR(ENCODING), 0, "generic", "2.2.3",
+    { "object", "value [key]", HELP_OR(OBJECT_ENCODING), 0, "generic", "2.2.3",
       "report how the value of a key is stored: ENCODING REFCOUNT", .make = make_object },
     { "persist", "key", CALL(PERSIST), FAST, "generic", "2.2.0", "remove the expiry of a key" },
     { "pexpire", "key ms [NX] [XX] [GT] [LT]", CALL(EXPIRE), FAST, "generic", "2.6.0",
@@ -239,7 +238,7 @@ static const struct command commands[] = {
     { "pexpireat", "key unix-ms [NX] [XX] [GT] [LT]", CALL(EXPIRE), FAST, "generic", "2.6.0",
       "let a key expire at a Unix time in milliseconds: NX XX GT LT", .bits = EXPIRE_IF,
       .make = make_expire },
-    { "pexpiretime", "key", CALL(EXPIRY), FAST, "generic", "7.0.0",
+    { "pexpiretime", "key", CALL(TTL), FAST, "generic", "7.0.0",
       "return the Unix time in milliseconds at which a key expires", .options = KV_AT_UNIX },
     { "ping", "[value+]", HERE(ping), FAST | SUBSCRIBER, "connection", "1.0.0",
       "return PONG, or the argument", .make = session_make_constant },
@@ -247,7 +246,7 @@ static const struct command commands[] = {
       "store a string that expires after some milliseconds" },
     { "psubscribe", "value+", HERE(subscribe), NO_MULTI | SUBSCRIBER, "pubsub", "2.0.0",
       "receive the messages of all channels that match some patterns" },
-    { "pttl", "key", CALL(EXPIRY), FAST, "generic", "2.6.0",
+    { "pttl", "key", CALL(TTL), FAST, "generic", "2.6.0",
       "return the milliseconds until a key expires" },
     { "publish", "value value", CALL(PUBLISH), FAST, "pubsub", "2.0.0",
       "send a message to the subscribers of a channel, at all nodes", .make = make_publish },
@@ -258,7 +257,7 @@ static const struct command commands[] = {
     { "quit", "[value+]", HERE(quit), FAST | NO_MULTI | NO_AUTH | AT_ONCE | SUBSCRIBER,
       "connection", "1.0.0", "end the connection" },
     { "raftkv.cas", "key version value [EX seconds|PX ms|EXAT unix-seconds|PXAT unix-ms]",
-      CALL(SET_VERSION), FAST, "raftkv", "7.0.0",
+      CALL(CAS), FAST, "raftkv", "7.0.0",
       "store a string if its key has a given version; version 0: if the key does not exist",
       .bits = BITS(0), .make = make_cas },
     { "raftkv.freeze", "key", CALL(TYPE), FAST | NO_MULTI, "raftkv", "7.0.0",
@@ -268,7 +267,7 @@ static const struct command commands[] = {
       "return a string with its version and the milliseconds until it expires" },
     { "raftkv.status", "", HERE(ask_status), READONLY, "raftkv", "7.0.0",
       "return this node's status, a name and a value on each line" },
-    { "randomkey", "random", CALL(RANDOM), 0, "generic", "1.0.0",
+    { "randomkey", "random", CALL(RANDOMKEY), 0, "generic", "1.0.0",
       "return a random key of this database" },
     { "readonly", "", HERE(cluster), FAST, "server", "3.0.0",
       "refused, since raftkv is no Redis Cluster" },
@@ -313,13 +312,13 @@ static const struct command commands[] = {
       CALL(SET), PLAIN, "string", "1.0.0",
       "store a string in a key: EX PX EXAT PXAT KEEPTTL, NX XX, GET",
       .bits = BITS(KV_IF_ABSENT, KV_IF_PRESENT, KV_WITH_OLD, KV_KEEP_EXPIRY) },
-    { "setbit", "key bit-offset bit", CALL(SET_BIT), 0, "bitmap", "2.2.0",
+    { "setbit", "key bit-offset bit", CALL(SETBIT), 0, "bitmap", "2.2.0",
       "set one bit of a string, and return the old bit", .options = KV_IN_PARTS },
     { "setex", "key seconds value", CALL(SET), 0, "string", "2.0.0",
       "store a string that expires after some seconds" },
-    { "setnx", "key value", CALL(SET_MANY), FAST, "string", "1.0.0",
+    { "setnx", "key value", CALL(MSET), FAST, "string", "1.0.0",
       "store a string unless its key exists", .options = KV_IF_ABSENT },
-    { "setrange", "key offset value", CALL(SET_RANGE), 0, "string", "2.2.0",
+    { "setrange", "key offset value", CALL(SETRANGE), 0, "string", "2.2.0",
       "overwrite the bytes of a string from an offset on", .options = KV_IN_PARTS },
     { "sinter", "key+", CALL(SCOMBINE), 0, "set", "1.0.0",
       "return the members that several sets have in common", .numbers = { KV_SETS_INTERSECT } },
@@ -350,10 +349,10 @@ static const struct command commands[] = {
       .numbers = { 0, 10 }, .bits = BITS(0, 0) },
     { "ssubscribe", "value+", HERE(subscribe), NO_MULTI | SUBSCRIBER, "pubsub", "7.0.0",
       "receive the messages of some sharded channels" },
-    { "strlen", "key", CALL(LENGTH), FAST, "string", "2.2.0", "count the bytes of a string" },
+    { "strlen", "key", CALL(STRLEN), FAST, "string", "2.2.0", "count the bytes of a string" },
     { "subscribe", "value+", HERE(subscribe), NO_MULTI | SUBSCRIBER, "pubsub", "2.0.0",
       "receive the messages of some channels, or the events of a Sentinel" },
-    { "substr", "key number number", CALL(GET_RANGE), 0, "string", "1.0.0",
+    { "substr", "key number number", CALL(GETRANGE), 0, "string", "1.0.0",
       "return the bytes of a string between two offsets; an old name of GETRANGE" },
     { "sunion", "key+", CALL(SCOMBINE), 0, "set", "1.0.0",
       "return the members that any of several sets has", .numbers = { KV_SETS_UNITE } },
@@ -361,16 +360,16 @@ static const struct command commands[] = {
       "store the members that any of several sets has", .numbers = { KV_SETS_UNITE } },
     { "sunsubscribe", "[value+]", HERE(unsubscribe), NO_MULTI | SUBSCRIBER, "pubsub", "7.0.0",
       "end the subscriptions to some sharded channels, or to all" },
-    { "swapdb", "number number", CALL(SWAP), FAST, "server", "4.0.0", "exchange two databases",
+    { "swapdb", "number number", CALL(SWAPDB), FAST, "server", "4.0.0", "exchange two databases",
       .make = make_swap },
     { "time", "", HERE(time), FAST, "server", "2.6.0", "return the Unix time of this node" },
     { "touch", "key+", CALL(EXISTS), FAST, "generic", "3.2.1",
       "count how many of the given keys exist; no time of use is recorded" },
-    { "ttl", "key", CALL(EXPIRY), FAST, "generic", "1.0.0",
-      "return the seconds until a key expires", .options = KV_IN_SECONDS },
+    { "ttl", "key", CALL(TTL), FAST, "generic", "1.0.0", "return the seconds until a key expires",
+      .options = KV_IN_SECONDS },
     { "type", "key", CALL(TYPE), FAST, "generic", "1.0.0",
       "return the type of a key's value, or none" },
-    { "unlink", "key+", CALL(DELETE), FAST | PLAIN, "generic", "4.0.0",
+    { "unlink", "key+", CALL(DEL), FAST | PLAIN, "generic", "4.0.0",
       "delete keys, exactly as DEL does" },
     { "unsubscribe", "[value+]", HERE(unsubscribe), NO_MULTI | SUBSCRIBER, "pubsub", "2.0.0",
       "end the subscriptions to some channels, or to all" },
@@ -569,9 +568,9 @@ bool command_takes(int arity, uint32_t count)
 uint32_t command_flags(const struct command *command)
 {
     bool is_call = kv_opcode_place((uint32_t)command->opcode) != 0;
-    uint32_t access = command->opcode == KV_CALL_PUBLISH ? 0
-                      : command->opcode < KV_CALL_GET    ? COMMAND_WRITE
-                                                         : COMMAND_READONLY;
+    uint32_t access = command->opcode == KV_OP_PUBLISH ? 0
+                      : command->opcode < KV_OP_GET    ? COMMAND_WRITE
+                                                       : COMMAND_READONLY;
     uint32_t denyoom = kv_opcode_makes_keys((uint32_t)command->opcode) ? COMMAND_DENYOOM : 0;
     uint32_t movable = strstr(command->words, "key*") != NULL ? COMMAND_MOVABLE : 0;
 
@@ -591,7 +590,7 @@ const struct command_words *command_words(const struct command *command,
 static bool is_plain(const struct command *command, const struct command_input *input)
 {
     return (command->flags & COMMAND_PLAIN) != 0 &&
-           input->count == (command->opcode == KV_CALL_SET ? 3 : 2);
+           input->count == (command->opcode == KV_OP_SET ? 3 : 2);
 }
 
 const char *command_check_key(const struct command_input *input, struct command_scratch *scratch,
@@ -634,14 +633,14 @@ static const char *make(const struct command *command, const struct command_inpu
     const char *error = NULL;
 
     if (is_plain(command, input)) {
-        call_begin(input, scratch, (enum kv_opcode)command->opcode);
-        call_add_all(input, scratch, 1);
+        op_begin(input, scratch, (enum kv_opcode)command->opcode);
+        op_add_all(input, scratch, 1);
     } else if (command->make != NULL) {
         return command->make(command, input, scratch, request);
     } else {
         error = words_read(command, input, scratch);
     }
-    return error != NULL ? error : call_make(scratch, request);
+    return error != NULL ? error : op_make(scratch, request);
 }
 
 const char *command_make(const struct command *command, const struct command_input *input,
@@ -649,7 +648,7 @@ const char *command_make(const struct command *command, const struct command_inp
 {
     const char *error = make(command, input, scratch, request);
 
-    return error != NULL ? error : rights_check_call(input->rights, command, scratch, request);
+    return error != NULL ? error : rights_check_op(input->rights, command, scratch, request);
 }
 
 /* Like Redis, shows at most this many bytes of the arguments, with quotes and spaces. */

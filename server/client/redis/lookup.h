@@ -42,7 +42,7 @@
 struct command_scratch {
     uint8_t *bytes; /* encoded arguments, if there are more than two */
     size_t size, capacity;
-    struct kv_call call;
+    struct kv_op op;
     struct steps *steps; /* those of the input */
     int64_t wait_ms;     /* see struct request; -1: the command does not wait */
     struct command_words words[COMMAND_WORDS_KEPT]; /* parsed words of the last commands */

@@ -75,21 +75,21 @@ void session_note_limit(const struct client *client, const struct kv_argument *n
 }
 
 /* Requests of other nodes come without their words. */
-static const char *name_of(const struct kv_call *call)
+static const char *name_of(const struct kv_op *op)
 {
-    const uint8_t place = kv_opcode_place((uint32_t)call->opcode);
+    const uint8_t place = kv_opcode_place((uint32_t)op->opcode);
 
-    if (call->opcode == KV_CALL_TOGETHER)
+    if (op->opcode == KV_OP_MULTI)
         return "exec";
-    if ((int)call->opcode >= SCRIPT_RUN)
+    if ((int)op->opcode >= SCRIPT_RUN)
         return "eval";
     return place == 0 ? NULL : kv_opcode_name(place);
 }
 
-void client_note_limit(const struct client *client, const struct kv_call *call, const char *error)
+void client_note_limit(const struct client *client, const struct kv_op *op, const char *error)
 {
     const struct session *session = client->session;
-    const char *name = name_of(call);
+    const char *name = name_of(op);
 
     if (session != NULL && session->input != NULL)
         session_note_limit(client, &session->input->arguments[0], error);

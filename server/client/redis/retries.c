@@ -87,16 +87,16 @@ void clients_set_leaderless(struct clients *clients, const char *why)
 /* One without a reply does not count: no library repeats it, or hears that it was refused. */
 static bool is_write(const struct request *request)
 {
-    const bool is_call = request->type == REQUEST_CALL || request->type == REQUEST_WAIT;
+    const bool is_call = request->type == REQUEST_OP || request->type == REQUEST_WAIT;
 
     return !request->noreply &&
-           (request->type == REQUEST_SCRIPT || (is_call && kv_call_changes(&request->call)));
+           (request->type == REQUEST_SCRIPT || (is_call && kv_op_is_write(&request->op)));
 }
 
 static bool is_blocking_pop(const struct request *request)
 {
     return request->type == REQUEST_WAIT &&
-           (request->call.opcode == KV_CALL_LMPOP || request->call.opcode == KV_CALL_ZMPOP);
+           (request->op.opcode == KV_OP_LMPOP || request->op.opcode == KV_OP_ZMPOP);
 }
 
 void retries_on_receive(struct client *client)

@@ -4,7 +4,7 @@
  *     RUN         source key… argument…; number of keys; READS_ONLY
  *     RUN_KNOWN   hash key… argument…; the same
  *
- * A transaction with scripts is a KV_CALL_TOGETHER that has them among its calls. Requests about
+ * A transaction with scripts is a KV_OP_MULTI that has them among its calls. Requests about
  * the scripts that a node knows are:
  *
  *     LOAD        source
@@ -32,5 +32,5 @@ enum script_opcode {
 
 static inline bool script_is_kill(const struct request *request)
 {
-    return request->type == REQUEST_SCRIPT && (int)request->call.opcode == SCRIPT_KILL;
+    return request->type == REQUEST_SCRIPT && (int)request->op.opcode == SCRIPT_KILL;
 }

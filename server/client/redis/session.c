@@ -276,8 +276,8 @@ static enum step carry_out(struct client *client, const struct command *command,
         request.type = REQUEST_WAIT;
         request.wait_ms = (uint64_t)scratch->wait_ms;
     }
-    if (client->frozen != NULL && request.type == REQUEST_CALL)
-        request.is_frozen = kv_frozen_covers(client->frozen, &request.call) && !request.freezes;
+    if (client->frozen != NULL && request.type == REQUEST_OP)
+        request.is_frozen = kv_frozen_covers(client->frozen, &request.op) && !request.freezes;
     return input_offer(client, &request);
 }
 
@@ -351,7 +351,7 @@ __attribute__((cold)) static enum step refuse_large(struct client *client, const
     if (parsed->status == RESP_TOO_LONG)
         snprintf(text, sizeof text, "ERR a value has at most %" PRIu32 " bytes here (ValueBytes)",
                  limits->argument);
-    else if (limits->request < KV_CALL_SIZE_MAX)
+    else if (limits->request < KV_OP_SIZE_MAX)
         snprintf(text, sizeof text,
                  "ERR a command has at most %zu bytes here (ClientMemoryBytes): split it",
                  limits->request);

@@ -263,14 +263,14 @@ static const char *read_time(struct reader *reader)
     const struct command_input *input = reader->input;
     int64_t number, scale = kind->type == KIND_SECONDS ? 1000 : 1;
     int64_t base = kind->option == KV_AT_FROM_NOW ? input->unix_ms : 0;
-    bool may_be_past = reader->command->opcode == KV_CALL_EXPIRE;
+    bool may_be_past = reader->command->opcode == KV_OP_EXPIRE;
 
     if (!argument_number(&input->arguments[reader->time_at], &number))
         return command_no_number;
     if ((number <= 0 && !may_be_past) || number > INT64_MAX / scale || number < INT64_MIN / scale ||
         number * scale > INT64_MAX - base)
         return command_error(reader->command, reader->scratch, "ERR invalid expire time in");
-    reader->scratch->call.numbers[reader->time->place] = number * scale;
+    reader->scratch->op.numbers[reader->time->place] = number * scale;
     return NULL;
 }
 
@@ -302,11 +302,11 @@ static void add_number(struct reader *reader, const struct part *part, int64_t n
     uint8_t bytes[8];
 
     if (is_own && size == 8 && part->place < 2) {
-        reader->scratch->call.numbers[part->place] = number;
+        reader->scratch->op.numbers[part->place] = number;
         return;
     }
     bytes_store(bytes, size, (uint64_t)number);
-    call_add_copy(reader->scratch, &(struct kv_argument){ bytes, size });
+    op_add_copy(reader->scratch, &(struct kv_argument){ bytes, size });
 }
 
 /* Older nodes have nothing but strings. */
@@ -328,7 +328,7 @@ static uint16_t option_of_type(const struct command_input *input, const struct k
 static const char *take_value(struct reader *reader, const struct part *part, bool is_own)
 {
     const struct kind *kind = part->kind;
-    struct kv_call *call = &reader->scratch->call;
+    struct kv_op *op = &reader->scratch->op;
     const char *error = NULL;
     int64_t number = reader->input->random;
 
@@ -336,17 +336,17 @@ static const char *take_value(struct reader *reader, const struct part *part, bo
         return command_syntax_error;
     const struct kv_argument *argument = &reader->input->arguments[reader->next];
     reader->next += kind->type != KIND_RANDOM;
-    call->options |= kind->option;
+    op->options |= kind->option;
     switch (kind->type) {
     case KIND_KEY:
         error = command_check_key(reader->input, reader->scratch, argument);
-        call_add(reader->scratch, argument);
+        op_add(reader->scratch, argument);
         return error;
     case KIND_BYTES:
-        call_add(reader->scratch, argument);
+        op_add(reader->scratch, argument);
         return NULL;
     case KIND_TYPE:
-        call->options = option_of_type(reader->input, argument);
+        op->options = option_of_type(reader->input, argument);
         return NULL;
     case KIND_SECONDS:
     case KIND_MS:
@@ -402,7 +402,7 @@ static bool take_word(struct reader *reader, const struct part *group, const cha
 {
     const struct part *parts = reader->words->parts, *word = group + 1;
     struct command_scratch *scratch = reader->scratch;
-    struct kv_call *call = &scratch->call;
+    struct kv_op *op = &scratch->op;
 
     if (!command_has(reader->input, reader->next))
         return false;
@@ -413,18 +413,18 @@ static bool take_word(struct reader *reader, const struct part *group, const cha
         return false;
     const uint32_t bit = 1u << word->place, others = group->choices & ~bit;
     if (reader->brought == bit) { /* repeated: undo the first one */
-        call->count = reader->before.count;
-        call->arguments_size = reader->before.arguments_size;
+        op->count = reader->before.count;
+        op->arguments_size = reader->before.arguments_size;
         scratch->size = reader->before.size;
     }
-    const struct mark before = { call->count, scratch->size, call->arguments_size };
+    const struct mark before = { op->count, scratch->size, op->arguments_size };
     reader->next++;
     if (group->type == PART_OPTION && (reader->said & others) != 0)
         *error = command_syntax_error;
     else
         *error = take_parts(reader, (uint32_t)(word - parts) + 1, word->end, 0);
     reader->said = (reader->said & ~others) | bit;
-    if (call->count > before.count) {
+    if (op->count > before.count) {
         reader->brought = bit;
         reader->before = before;
     }
@@ -492,16 +492,16 @@ const char *words_read(const struct command *command, const struct command_input
     const struct command_words *words = command_words(command, scratch);
     struct reader reader = { command, input, words, scratch, .next = 1 };
 
-    call_begin(input, scratch, (enum kv_opcode)command->opcode);
-    scratch->call.options = command->options;
+    op_begin(input, scratch, (enum kv_opcode)command->opcode);
+    scratch->op.options = command->options;
     if (input->level < ENTRY_LEVEL_DATABASES) /* older nodes do not know this one either */
-        scratch->call.options &= (uint16_t)~KV_IN_PARTS;
-    memcpy(scratch->call.numbers, command->numbers, sizeof command->numbers);
+        scratch->op.options &= (uint16_t)~KV_IN_PARTS;
+    memcpy(scratch->op.numbers, command->numbers, sizeof command->numbers);
     const char *error = take_parts(&reader, 0, words->count, 0);
     if (error == NULL && left(&reader) > 0)
         error = command_syntax_error;
     for (uint32_t i = 0; i < words->word_count; i++)
         if ((reader.said >> i & 1) != 0)
-            scratch->call.options |= command->bits != NULL ? command->bits[i] : (uint16_t)(1u << i);
+            scratch->op.options |= command->bits != NULL ? command->bits[i] : (uint16_t)(1u << i);
     return error == NULL && reader.time != NULL ? read_time(&reader) : error;
 }

@@ -64,6 +64,6 @@ struct command;
 struct command_input;
 struct command_scratch;
 
-/* Builds the call in `scratch`, for call_make(). Returns NULL or an error. */
+/* Builds the call in `scratch`, for op_make(). Returns NULL or an error. */
 const char *words_read(const struct command *command, const struct command_input *input,
                        struct command_scratch *scratch);

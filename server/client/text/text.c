@@ -29,7 +29,7 @@ _Static_assert(SWALLOW_LINE(FOREIGN_HTTP - 1) < TEXT_SWALLOW_HTTP, "a line is to
 struct command {
     const char *name; /* at most 8 letters */
     int type;         /* an enum request_type, or QUIT */
-    int opcode;       /* for REQUEST_CALL: an enum kv_opcode */
+    int opcode;       /* for REQUEST_OP: an enum kv_opcode */
     int field_count;  /* without noreply */
     bool takes_noreply;
     int exptime, version, numbytes; /* the number of the field; 0: none. A key is always field 1 */
@@ -39,14 +39,13 @@ struct command {
 #define QUIT (-1)
 
 static const struct command commands[] = {
-    { "get", REQUEST_CALL, KV_CALL_GET, 2, false, 0, 0, 0, "expected: get <key>" },
-    { "set", REQUEST_CALL, KV_CALL_SET, 4, true, 2, 0, 3,
+    { "get", REQUEST_OP, KV_OP_GET, 2, false, 0, 0, 0, "expected: get <key>" },
+    { "set", REQUEST_OP, KV_OP_SET, 4, true, 2, 0, 3,
       "expected: set <key> <exptime> <numbytes> [noreply], then the value line" },
-    { "cas", REQUEST_CALL, KV_CALL_SET_VERSION, 5, true, 2, 3, 4,
+    { "cas", REQUEST_OP, KV_OP_CAS, 5, true, 2, 3, 4,
       "expected: cas <key> <exptime> <version> <numbytes> [noreply], then the value line" },
-    { "getm", REQUEST_CALL, KV_CALL_GET_VERSION, 2, false, 0, 0, 0, "expected: getm <key>" },
-    { "delete", REQUEST_CALL, KV_CALL_DELETE, 2, true, 0, 0, 0,
-      "expected: delete <key> [noreply]" },
+    { "getm", REQUEST_OP, KV_OP_GET_VERSION, 2, false, 0, 0, 0, "expected: getm <key>" },
+    { "delete", REQUEST_OP, KV_OP_DEL, 2, true, 0, 0, 0, "expected: delete <key> [noreply]" },
     { "status", REQUEST_STATUS, 0, 1, false, 0, 0, 0, "expected: status" },
     { "version", REQUEST_VERSION, 0, 1, false, 0, 0, 0, "expected: version" },
     { "auth", REQUEST_AUTH, 0, 2, false, 0, 0, 0, "expected: auth <password>" },
@@ -189,12 +188,12 @@ static const char *check_fields(const struct command *command, const struct line
     if (extra != (request->noreply ? 1 : 0))
         return command->expected;
 
-    struct kv_call *call = &request->call;
+    struct kv_op *op = &request->op;
     uint64_t seconds = 0, version = 0;
     if (command->field_count > 1) {
         if (fields[1].has_control)
             return bad_key;
-        kv_call_add(call, fields[1].bytes, (uint32_t)fields[1].size);
+        kv_op_add(op, fields[1].bytes, (uint32_t)fields[1].size);
     }
     if (command->exptime != 0 &&
         field_number(&fields[command->exptime], TEXT_TTL_SECONDS_MAX, &seconds) != NUMBER_OK)
@@ -202,9 +201,9 @@ static const char *check_fields(const struct command *command, const struct line
     if (command->version != 0 &&
         field_number(&fields[command->version], UINT64_MAX, &version) != NUMBER_OK)
         return bad_version;
-    call->options = seconds > 0 ? KV_AT_FROM_NOW : 0;
-    call->numbers[0] = (int64_t)seconds * 1000;
-    call->numbers[1] = (int64_t)(version < KV_VERSION_MAX ? version : KV_VERSION_MAX);
+    op->options = seconds > 0 ? KV_AT_FROM_NOW : 0;
+    op->numbers[0] = (int64_t)seconds * 1000;
+    op->numbers[1] = (int64_t)(version < KV_VERSION_MAX ? version : KV_VERSION_MAX);
     return NULL;
 }
 
@@ -223,7 +222,7 @@ static void parse_plain(const struct command *command, const struct line *line,
     const char *expected = check_fields(command, line, &parsed->request);
     if (expected != NULL) {
         refuse(parsed, TEXT_ERROR, line->full_size, expected);
-    } else if (parsed->request.call.pair[0].size > TEXT_KEY_SIZE_MAX) {
+    } else if (parsed->request.op.pair[0].size > TEXT_KEY_SIZE_MAX) {
         refuse_size(parsed, TEXT_ERROR, line->full_size, TEXT_KEY_SIZE_MAX);
         parsed->silent = parsed->request.noreply;
     } else {
@@ -279,7 +278,7 @@ static void take_value(const uint8_t *bytes, size_t size, const struct line *lin
     } else {
         parsed->status = TEXT_REQUEST;
         parsed->used = end + end_size;
-        kv_call_add(&parsed->request.call, bytes + line->full_size, (uint32_t)numbytes);
+        kv_op_add(&parsed->request.op, bytes + line->full_size, (uint32_t)numbytes);
     }
 }
 
@@ -289,7 +288,7 @@ static void parse_with_value(const uint8_t *bytes, size_t size, uint32_t value_b
                              uint64_t numbytes, struct text_parsed *parsed)
 {
     const char *expected = check_fields(command, line, &parsed->request);
-    bool key_fits = parsed->request.call.pair[0].size <= TEXT_KEY_SIZE_MAX;
+    bool key_fits = parsed->request.op.pair[0].size <= TEXT_KEY_SIZE_MAX;
     if (expected == NULL && key_fits && numbytes <= value_bytes_max) {
         take_value(bytes, size, line, (size_t)numbytes, parsed);
         return;
@@ -327,8 +326,8 @@ static void parse_line(const uint8_t *bytes, size_t size, uint32_t value_bytes_m
         return;
     }
     parsed->request = (struct request){
-        .type = command->type == QUIT ? REQUEST_CALL : (enum request_type)command->type,
-        .call = { .opcode = (enum kv_opcode)command->opcode, .value_max = value_bytes_max },
+        .type = command->type == QUIT ? REQUEST_OP : (enum request_type)command->type,
+        .op = { .opcode = (enum kv_opcode)command->opcode, .value_max = value_bytes_max },
     };
 
     if (command->type == REQUEST_AUTH) {

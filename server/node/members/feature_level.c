@@ -22,9 +22,9 @@ static bool is_being_raised(const struct node *node)
     return node->level.term == node->raft.term && node->level.index > node->applied_index;
 }
 
-bool node_takes_calls(const struct node *node)
+bool node_takes_ops(const struct node *node)
 {
-    return node->identity.feature_level >= ENTRY_LEVEL_CALLS &&
+    return node->identity.feature_level >= ENTRY_LEVEL_OPS &&
            (node->level.timed_term == node->raft.term ||
             !has_room(node)); /* on a full disk, the call is refused in any case */
 }
@@ -80,31 +80,31 @@ static bool was_wall_clock_set(const struct node *node)
 
 static void tell_unix_time(struct node *node)
 {
-    uint8_t call_bytes[KV_CALL_HEADER_SIZE];
-    uint8_t bytes[ENTRY_HEADER_SIZE + KV_COMMAND_HEADER_SIZE + sizeof call_bytes];
+    uint8_t call_bytes[KV_OP_HEADER_SIZE];
+    uint8_t bytes[ENTRY_HEADER_SIZE + KV_RECORD_HEADER_SIZE + sizeof call_bytes];
 
     node->level.unix_ms = unix_ms(node);
-    const struct kv_call call = {
-        .opcode = KV_CALL_SET_UNIX_TIME,
+    const struct kv_op op = {
+        .opcode = KV_OP_SET_UNIX_TIME,
         .numbers = { node->level.unix_ms },
     };
-    const struct kv_command command = {
-        .type = KV_CALL,
+    const struct kv_record record = {
+        .type = KV_RECORD_OP,
         .value = call_bytes,
         .value_size = sizeof call_bytes,
     };
 
     node->level.timed_term = node->raft.term;
     node->level.timed_ns = node->now_ns;
-    kv_call_encode(&call, call_bytes);
-    (void)kv_command_encode(&command, bytes + ENTRY_HEADER_SIZE);
+    kv_op_encode(&op, call_bytes);
+    (void)kv_record_encode(&record, bytes + ENTRY_HEADER_SIZE);
     node_propose(node, ENTRY_COMMANDS, bytes, sizeof bytes, 1);
 }
 
 void node_level_turn(struct node *node)
 {
     const struct raft *raft = &node->raft;
-    bool is_raised = node->identity.feature_level >= ENTRY_LEVEL_CALLS;
+    bool is_raised = node->identity.feature_level >= ENTRY_LEVEL_OPS;
 
     if (node->identity.feature_level == ENTRY_LEVEL_KNOWN)
         peers_refuse_older(node->peers);

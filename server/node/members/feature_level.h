@@ -8,7 +8,7 @@
  * A node asks for what needs a level only after it has applied that level. Every later leader has
  * that entry too, so no older node is asked. Each opcode has its level in its row (kv/op/op.c).
  *
- * From ENTRY_LEVEL_CALLS on, each leader also records the difference between the log clock and Unix
+ * From ENTRY_LEVEL_OPS on, each leader also records the difference between the log clock and Unix
  * time, by its own wall clock. */
 #pragma once
 
@@ -26,6 +26,6 @@ struct node_level {
 
 /* Whether calls may enter the log now. If not, ask again soon: the leader must append another entry
  * first. */
-bool node_takes_calls(const struct node *node);
+bool node_takes_ops(const struct node *node);
 /* Once a turn, before requests are read: appends the entries that a leader still has to make. */
 void node_level_turn(struct node *node);

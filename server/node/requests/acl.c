@@ -37,14 +37,14 @@ static bool changes_users(const struct node *node, const struct entry *entry)
     const struct kv_breath breath = breath_of(&node->steps);
     const uint8_t *bytes = entry->payload;
     size_t left = entry->size - ENTRY_HEADER_SIZE;
-    struct kv_command command;
+    struct kv_record record;
 
     while (entry->kind == ENTRY_COMMANDS && left > 0) {
-        const size_t size = kv_command_check(bytes, left, &command, &breath);
+        const size_t size = kv_record_check(bytes, left, &record, &breath);
         if (size == 0)
             return true; /* the store will refuse it */
-        const struct kv_call call = kv_command_call(&command);
-        if (call.opcode == KV_CALL_SET_USER || call.opcode == KV_CALL_DELETE_USERS)
+        const struct kv_op op = kv_record_op(&record);
+        if (op.opcode == KV_OP_ACL_SETUSER || op.opcode == KV_OP_ACL_DELUSER)
             return true;
         bytes += size;
         left -= size;

@@ -46,9 +46,9 @@ enum client_verdict node_refuse(struct client *client, const struct request *req
     if (verdict == CLIENT_ANSWERED)
         (*counter)++;
     if (verdict == CLIENT_ANSWERED && (error == REPLY_NO_SPACE || error == REPLY_REFUSED) &&
-        (request->type == REQUEST_CALL || request->type == REQUEST_SCRIPT ||
+        (request->type == REQUEST_OP || request->type == REQUEST_SCRIPT ||
          request->type == REQUEST_WAIT))
-        client_note_limit(client, &request->call, text);
+        client_note_limit(client, &request->op, text);
     return verdict;
 }
 
@@ -168,22 +168,22 @@ uint64_t node_bytes_ahead(const struct node *node)
     return uncommitted_bytes(node) + node->waiting.size + node->scripts.commands.size;
 }
 
-const char *node_why_no_space(const struct node *node, const struct kv_command *command,
+const char *node_why_no_space(const struct node *node, const struct kv_record *record,
                               const struct kv_cost *cost)
 {
     if (!fits_store(node, cost_ahead(node), cost))
         return "memory (StoreBytes): delete keys, or raise the limit";
-    return node_why_no_room(node, kv_command_size(command));
+    return node_why_no_room(node, kv_record_size(record));
 }
 
-const char *node_why_full(const struct node *node, const struct kv_command *command,
+const char *node_why_full(const struct node *node, const struct kv_record *record,
                           const struct kv_cost *cost, enum reply_error *error)
 {
     const uint64_t ahead = node_bytes_ahead(node);
 
     *error = REPLY_BUSY;
     /* A write that is larger than the limit goes alone. */
-    if (ahead > 0 && ahead + kv_command_size(command) > node->config->limits.uncommitted_bytes)
+    if (ahead > 0 && ahead + kv_record_size(record) > node->config->limits.uncommitted_bytes)
         return "UncommittedBytes: too many bytes are waiting to be committed";
     if (!node_has_batch_left(node))
         return "1023 batches are waiting to be committed";
@@ -192,7 +192,7 @@ const char *node_why_full(const struct node *node, const struct kv_command *comm
         return "nothing commits: the disks of a majority are not responding";
 
     *error = REPLY_NO_SPACE;
-    return node_why_no_space(node, command, cost);
+    return node_why_no_space(node, record, cost);
 }
 
 /* What the call of a request costs, after the writes of its client that are under way. */
@@ -204,9 +204,9 @@ static struct kv_cost cost_of(const struct node *node, const struct client *clie
     if (cost.told == 0) {
         const struct kv_in_flight in_flight = node_in_flight_of(node, client);
         if (request->is_frozen)
-            kv_call_cost(kv_frozen_store(client_frozen(client)), &request->call, NULL, &cost);
+            kv_op_cost(kv_frozen_store(client_frozen(client)), &request->op, NULL, &cost);
         else
-            kv_call_cost(node->kv, &request->call, &in_flight, &cost);
+            kv_op_cost(node->kv, &request->op, &in_flight, &cost);
     }
     return cost;
 }
@@ -214,34 +214,33 @@ static struct kv_cost cost_of(const struct node *node, const struct client *clie
 /* The older commands (set, cas, delete) cost only their own bytes. A call may also copy, or tell, what
  * others write. */
 static struct kv_cost cost_of_command(const struct node *node, const struct client *client,
-                                      const struct request *request,
-                                      const struct kv_command *command)
+                                      const struct request *request, const struct kv_record *record)
 {
     struct kv_cost cost;
 
-    if (command->type != KV_CALL)
+    if (record->type != KV_RECORD_OP)
         return (struct kv_cost){
-            .grown = command->type == KV_DELETE ? 0 : kv_command_size(command),
-            .longest = command->value_size,
+            .grown = record->type == KV_RECORD_DELETE ? 0 : kv_record_size(record),
+            .longest = record->value_size,
         };
-    if (node->waiting.collection == 0 && !kv_call_copies(command->call))
+    if (node->waiting.collection == 0 && !kv_op_copies(record->op))
         return cost_of(node, client, request);
     const struct kv_in_flight in_flight = node_in_flight(node);
-    kv_call_cost(node->kv, command->call, &in_flight, &cost);
+    kv_op_cost(node->kv, record->op, &in_flight, &cost);
     return cost;
 }
 
 /* A batch is applied in one turn, so its size is limited: by the number of commands, by their bytes,
  * and by their work. A large command forms its own batch, which is the next one as soon as all of it
  * is copied. */
-static bool fits_batch(const struct node *node, const struct kv_command *command,
+static bool fits_batch(const struct node *node, const struct kv_record *record,
                        const struct kv_cost *cost)
 {
     const struct node_waiting *waiting = &node->waiting;
 
     return waiting->commands == 0 ||
            (waiting->commands < NODE_ENTRY_COMMANDS_MAX &&
-            waiting->size + kv_command_size(command) <= node->config->limits.batch_bytes &&
+            waiting->size + kv_record_size(record) <= node->config->limits.batch_bytes &&
             waiting->work + cost->work <= KV_BATCH_WORK);
 }
 
@@ -306,15 +305,15 @@ static bool is_unsure(const struct node *node, const struct kv_cost *cost)
 
 /* For a write whose bounds are too high. If it would pass in the store as it is, it waits for the
  * writes under way: it is never refused for what they might do. Without any, `cost` becomes exact. */
-static bool waits_for_others(const struct node *node, const struct kv_command *command,
+static bool waits_for_others(const struct node *node, const struct kv_record *record,
                              struct kv_cost *cost)
 {
     const bool is_alone =
         node->applied_index == node->raft.last_index && node->waiting.commands == 0;
     struct kv_cost exact = *cost;
 
-    if (command->type == KV_CALL)
-        kv_call_cost(node->kv, command->call, &(struct kv_in_flight){ .is_exact = true }, &exact);
+    if (record->type == KV_RECORD_OP)
+        kv_op_cost(node->kv, record->op, &(struct kv_in_flight){ .is_exact = true }, &exact);
     if (is_alone)
         *cost = exact;
     return !is_alone && !node->commits.are_stalled && why_too_much(node, &exact) == NULL &&
@@ -323,9 +322,9 @@ static bool waits_for_others(const struct node *node, const struct kv_command *c
 
 static enum client_verdict take_command(struct node *node, struct client *client,
                                         const struct request *request,
-                                        const struct kv_command *command)
+                                        const struct kv_record *record)
 {
-    bool is_large = node_is_large(command);
+    bool is_large = node_is_large(record);
     enum reply_error error;
 
     /* A read of this connection that waits for a round to open would see this write. */
@@ -333,26 +332,26 @@ static enum client_verdict take_command(struct node *node, struct client *client
         return CLIENT_LATER;
     if (node_awaits_room(node))
         return CLIENT_HELD;
-    struct kv_cost cost = cost_of_command(node, client, request, command);
+    struct kv_cost cost = cost_of_command(node, client, request, record);
     if (!is_large && node_large_is_next(node))
         return node_scripts_hold_batch(node) ? CLIENT_HELD : CLIENT_NEXT_TURN;
-    if (!is_large && !fits_batch(node, command, &cost))
+    if (!is_large && !fits_batch(node, record, &cost))
         return node_scripts_hold_batch(node) ? CLIENT_HELD : CLIENT_FULL;
     if (cost.work > WORK_AHEAD_MAX / NODE_ENTRY_COMMANDS_MAX &&
         node->waiting.work_before > WORK_AHEAD_MAX)
         return CLIENT_HELD;
-    const char *full = node_why_full(node, command, &cost, &error);
+    const char *full = node_why_full(node, record, &cost, &error);
     if ((full != NULL && !fits_store(node, cost_ahead(node), &cost)) || is_unsure(node, &cost) ||
         why_too_much(node, &cost) != NULL) {
-        if (waits_for_others(node, command, &cost))
+        if (waits_for_others(node, record, &cost))
             return hold_at_limit(node, client);
         if (why_too_much(node, &cost) != NULL)
             return node_refuse(client, request, REPLY_REFUSED, why_too_much(node, &cost),
                                &node->counters.busy);
-        full = node_why_full(node, command, &cost, &error);
+        full = node_why_full(node, record, &cost, &error);
     }
     if (full != NULL && error == REPLY_BUSY &&
-        waits_at_limit(node, client, request, kv_command_size(command)))
+        waits_at_limit(node, client, request, kv_record_size(record)))
         return hold_at_limit(node, client);
     if (full != NULL)
         return node_refuse(client, request, error, full,
@@ -360,7 +359,7 @@ static enum client_verdict take_command(struct node *node, struct client *client
     if (is_another_next(node, client))
         return CLIENT_HELD;
 
-    if (is_large && !node_copy_large(node, client, command)) {
+    if (is_large && !node_copy_large(node, client, record)) {
         if (node->commits.next_write == client_request_number(client))
             (void)hold_at_limit(node, client); /* it stays the next one */
         return CLIENT_NEXT_TURN;
@@ -369,31 +368,31 @@ static enum client_verdict take_command(struct node *node, struct client *client
         return node_scripts_hold_batch(node) ? CLIENT_HELD : CLIENT_NEXT_TURN;
     if (node->commits.next_write == client_request_number(client))
         node->commits.next_write_ns = 0;
-    node_wait_for_batch(node, client, request, command, &cost);
-    if (command->type == KV_CALL)
-        node_serve_behind(node, &request->call);
+    node_wait_for_batch(node, client, request, record, &cost);
+    if (record->type == KV_RECORD_OP)
+        node_serve_behind(node, &request->op);
     return CLIENT_PENDING;
 }
 
-bool node_log_own(struct node *node, const struct kv_command *command, const char **no_space)
+bool node_log_own(struct node *node, const struct kv_record *record, const char **no_space)
 {
     const struct kv_in_flight in_flight = node_in_flight(node);
     const struct kv_cost no_cost = { 0 };
-    const enum kv_opcode opcode = command->call->opcode;
+    const enum kv_opcode opcode = record->op->opcode;
     enum reply_error error;
     struct kv_cost cost;
 
     *no_space = NULL;
-    kv_call_cost(node->kv, command->call, &in_flight, &cost);
+    kv_op_cost(node->kv, record->op, &in_flight, &cost);
     if (node->raft.role != RAFT_LEADER || node->raft.transfer_to != RAFT_NODE_NONE ||
-        node_has_long_script(node) || !node_takes_calls(node) || node_awaits_room(node) ||
-        node_large_is_next(node) || !fits_batch(node, command, &cost))
+        node_has_long_script(node) || !node_takes_ops(node) || node_awaits_room(node) ||
+        node_large_is_next(node) || !fits_batch(node, record, &cost))
         return false;
     /* What is put back was in the store before, so it may exceed StoreBytes. */
-    const bool puts_back = opcode == KV_CALL_LPUSH || opcode == KV_CALL_ZADD;
-    const char *full = node_why_full(node, command, puts_back ? &no_cost : &cost, &error);
+    const bool puts_back = opcode == KV_OP_LPUSH || opcode == KV_OP_ZADD;
+    const char *full = node_why_full(node, record, puts_back ? &no_cost : &cost, &error);
     if (full == NULL)
-        node_add_own(node, command, &cost);
+        node_add_own(node, record, &cost);
     else if (error == REPLY_NO_SPACE)
         *no_space = full;
     return full == NULL;
@@ -435,17 +434,17 @@ static enum client_verdict take_call(struct node *node, struct client *client,
                                      const struct request *request)
 {
     const struct kv_cost no_cost = { 0 };
-    struct kv_command command;
+    struct kv_record record;
     enum reply_error error;
 
-    if (!kv_call_changes(&request->call))
+    if (!kv_op_is_write(&request->op))
         return take_read(node, client, request);
-    command = kv_command_of(&request->call);
-    node_identify(client, &command);
-    if (command.type != KV_CALL || node_takes_calls(node))
-        return take_command(node, client, request, &command);
+    record = kv_record_of(&request->op);
+    node_identify(client, &record);
+    if (record.type != KV_RECORD_OP || node_takes_ops(node))
+        return take_command(node, client, request, &record);
     /* The entry that raises the feature level before the first call needs space too. */
-    const char *full = node_why_full(node, &command, &no_cost, &error);
+    const char *full = node_why_full(node, &record, &no_cost, &error);
     return full != NULL && error == REPLY_NO_SPACE
                ? node_refuse(client, request, error, full, &node->counters.no_space)
                : CLIENT_HELD;
@@ -466,7 +465,7 @@ uint32_t node_value_size(void *context, const struct client *client, struct requ
         return SCRIPT_ANSWER_BYTES;
     request->cost = cost_of(node, client, request);
     uint64_t size = request->cost.told;
-    if (request->cost.work > LONG_READ_WORK && !kv_call_changes(&request->call)) {
+    if (request->cost.work > LONG_READ_WORK && !kv_op_is_write(&request->op)) {
         const uint64_t work = request->cost.work < CLIENT_READS_AT_ONCE_BYTES / BYTES_A_WORK
                                   ? request->cost.work * BYTES_A_WORK
                                   : CLIENT_READS_AT_ONCE_BYTES;
@@ -530,7 +529,7 @@ static const struct {
                                 const struct request *request);
     bool is_leaders; /* only the leader handles it; other nodes forward it or name the leader */
 } requests[] = {
-    [REQUEST_CALL] = { take_call, true },
+    [REQUEST_OP] = { take_call, true },
     [REQUEST_INDEX] = { take_index, true },
     [REQUEST_SCRIPT] = { node_take_script, true },
     [REQUEST_SCRIPTS] = { node_take_scripts, false },
@@ -570,10 +569,10 @@ static enum client_verdict pass_on(struct node *node, struct client *client,
         return may_hold(client, HOLDER_LEADER_SCRIPTS) ? node_forward_request(node, client, request)
                                                        : CLIENT_LATER;
     if ((!node_serves(node, client) && !request->is_for_this_node) ||
-        request->type != REQUEST_CALL) /* operators must connect to the leader */
+        request->type != REQUEST_OP) /* operators must connect to the leader */
         return refuse_as_no_leader(node, client, request);
     bool follows_one = client_outstanding(client) > 0 && client_holder(client) == HOLDER_LEADER;
-    bool is_for_leader = kv_call_changes(&request->call) ||
+    bool is_for_leader = kv_op_is_write(&request->op) ||
                          (!request->is_for_this_node &&
                           (follows_one || node->kv == NULL || node_reads_are_late(node)));
     if (!may_hold(client, is_for_leader ? HOLDER_LEADER : HOLDER_STORE))
@@ -591,25 +590,25 @@ uint64_t node_answer_max(const struct node *node)
     return most > limits->output_bytes ? most : limits->output_bytes;
 }
 
-static bool is_too_much(const struct node *node, const struct kv_call *call)
+static bool is_too_much(const struct node *node, const struct kv_op *op)
 {
     struct kv_in_flight in_flight = node_in_flight(node);
     struct kv_cost cost;
 
     in_flight.collection = 0; /* a wait is served when its key has been written */
-    kv_call_cost(node->kv, call, &in_flight, &cost);
+    kv_op_cost(node->kv, op, &in_flight, &cost);
     return why_too_much(node, &cost) != NULL || cost.work > KV_WORK_MAX / 2;
 }
 
 /* In a client's place, Redis asks for so many entries of a stream. */
 #define ENTRIES_AT_ONCE 1000
 
-void node_ask_for_less(const struct node *node, struct kv_call *call)
+void node_ask_for_less(const struct node *node, struct kv_op *op)
 {
-    const bool is_read = call->opcode == KV_CALL_XREAD || call->opcode == KV_CALL_XREADGROUP;
-    int64_t *count = &call->numbers[is_read ? 0 : 1];
+    const bool is_read = op->opcode == KV_OP_XREAD || op->opcode == KV_OP_XREADGROUP;
+    int64_t *count = &op->numbers[is_read ? 0 : 1];
 
-    while ((*count > 1 || (is_read && *count == 0)) && is_too_much(node, call))
+    while ((*count > 1 || (is_read && *count == 0)) && is_too_much(node, op))
         *count = *count == 0 ? ENTRIES_AT_ONCE : *count / 2;
 }
 
@@ -618,8 +617,7 @@ void node_ask_for_less(const struct node *node, struct kv_call *call)
 static bool needs_draft(const struct node *node, const struct client *client,
                         const struct request *request)
 {
-    if (request->type != REQUEST_CALL || request->call.opcode != KV_CALL_TOGETHER ||
-        node->kv == NULL)
+    if (request->type != REQUEST_OP || request->op.opcode != KV_OP_MULTI || node->kv == NULL)
         return false;
     const struct kv_cost cost = cost_of(node, client, request);
     return why_too_much(node, &cost) != NULL ||

@@ -40,13 +40,13 @@ const char *node_why_no_room(const struct node *node, size_t size);
 uint64_t node_bytes_ahead(const struct node *node);
 /* Returns why the command cannot enter the log now, or NULL if it can. `cost` is the cost of its
  * calls. The first leaves out the limits that pass as entries commit. */
-const char *node_why_no_space(const struct node *node, const struct kv_command *command,
+const char *node_why_no_space(const struct node *node, const struct kv_record *record,
                               const struct kv_cost *cost);
-const char *node_why_full(const struct node *node, const struct kv_command *command,
+const char *node_why_full(const struct node *node, const struct kv_record *record,
                           const struct kv_cost *cost, enum reply_error *error);
 /* Adds the call of a wait to the turn's batch. Returns false if it cannot. Then `no_space` says what
  * is full, which may last for any time; NULL: try again in a later turn. */
-bool node_log_own(struct node *node, const struct kv_command *command, const char **no_space);
+bool node_log_own(struct node *node, const struct kv_record *record, const char **no_space);
 /* Whether this node has just become the leader, and does not know yet whether a majority has room
  * for an entry. If so, hold the request (CLIENT_HELD). node_retry_held_writes() offers it again
  * once that is known. */
@@ -58,6 +58,6 @@ uint64_t node_answer_max(const struct node *node);
 bool node_stalls_older(const struct node *node, uint64_t work);
 extern const char node_too_much_for_older[]; /* the error */
 /* Lets the call of a client that waits ask for fewer elements, as long as it would be refused. */
-void node_ask_for_less(const struct node *node, struct kv_call *call);
+void node_ask_for_less(const struct node *node, struct kv_op *op);
 /* Sets the cluster's identity, and passes it to the links. */
 void node_set_identity(struct node *node, const struct cluster_identity *identity);

@@ -24,14 +24,14 @@ enum client_verdict node_take_frozen(struct node *node, struct client *client,
         return take_freeze(node, client, request);
     const struct kv_listener listener = client_listener(client);
     node->counters.reads++;
-    kv_ask(kv_frozen_store(client_frozen(client)), &request->call, 0,
+    kv_ask(kv_frozen_store(client_frozen(client)), &request->op, 0,
            request->noreply ? NULL : &listener);
     client_answer(client, request, NULL);
     return CLIENT_ANSWERED;
 }
 
 /* No other TYPE is for this node alone. */
-bool node_freeze_if_asked(struct node *node, struct client *client, const struct kv_call *call,
+bool node_freeze_if_asked(struct node *node, struct client *client, const struct kv_op *op,
                           uint64_t clock_ms, const struct kv_listener *listener)
 {
     static const char text[] = "ERR 8 connections of this node have frozen a key: that is the most";
@@ -40,8 +40,8 @@ bool node_freeze_if_asked(struct node *node, struct client *client, const struct
                                               .size = sizeof text - 1 };
     _Static_assert(CLIENTS_FROZEN_MAX == 8, "as the text says");
 
-    if (call->opcode != KV_CALL_TYPE || client_is_gone(client) ||
-        client_freeze(client, node->kv, call, clock_ms))
+    if (op->opcode != KV_OP_TYPE || client_is_gone(client) ||
+        client_freeze(client, node->kv, op, clock_ms))
         return true;
     if (listener != NULL)
         listener->tell(listener->context, &refusal);

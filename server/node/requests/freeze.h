@@ -14,5 +14,5 @@ enum client_verdict node_take_frozen(struct node *node, struct client *client,
                                      const struct request *request);
 /* Call it before a read with `is_for_this_node` is answered. False: `listener`, which may be NULL, got
  * an error instead. */
-bool node_freeze_if_asked(struct node *node, struct client *client, const struct kv_call *call,
+bool node_freeze_if_asked(struct node *node, struct client *client, const struct kv_op *op,
                           uint64_t clock_ms, const struct kv_listener *listener);

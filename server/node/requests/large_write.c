@@ -38,21 +38,19 @@ static bool is_in_use(const struct node *node)
     return node->large.shared != NULL && node->large.idle_turns < TURNS_MAX;
 }
 
-static void copy_some(struct node_large *large, const struct kv_command *command)
+static void copy_some(struct node_large *large, const struct kv_record *record)
 {
     uint8_t *bytes = large->shared->bytes;
 
     if (large->done == 0)
-        large->done =
-            ENTRY_HEADER_SIZE + kv_command_encode_front(command, bytes + ENTRY_HEADER_SIZE);
+        large->done = ENTRY_HEADER_SIZE + kv_record_encode_front(record, bytes + ENTRY_HEADER_SIZE);
     size_t left = large->size - large->done;
     size_t piece = left < COPY_BYTES ? left : COPY_BYTES;
-    memcpy(bytes + large->done, command->value + command->value_size - left, piece);
+    memcpy(bytes + large->done, record->value + record->value_size - left, piece);
     large->done += piece;
 }
 
-bool node_copy_large(struct node *node, const struct client *client,
-                     const struct kv_command *command)
+bool node_copy_large(struct node *node, const struct client *client, const struct kv_record *record)
 {
     struct node_large *large = &node->large;
     uint64_t request = client_request_number(client);
@@ -61,16 +59,16 @@ bool node_copy_large(struct node *node, const struct client *client,
     if (!is_ours && is_in_use(node))
         return false;
     if (!is_ours)
-        begin(node, request, kv_command_size(command));
+        begin(node, request, kv_record_size(record));
     large->idle_turns = 0;
     if (large->done < large->size)
-        copy_some(large, command);
+        copy_some(large, record);
     return large->done == large->size;
 }
 
-bool node_is_large(const struct kv_command *command)
+bool node_is_large(const struct kv_record *record)
 {
-    return command->type != KV_CALL && command->value_size > LARGE_BYTES;
+    return record->type != KV_RECORD_OP && record->value_size > LARGE_BYTES;
 }
 
 bool node_large_is_next(const struct node *node)

@@ -21,11 +21,11 @@ struct node_large {
 
 /* Whether the command must be copied over several turns. Calls are never large: the client layer
  * builds them anew each time they are offered. */
-bool node_is_large(const struct kv_command *command);
+bool node_is_large(const struct kv_record *record);
 /* Copies the next piece of this command, which is the client's current request. Returns true when
  * everything is copied, and the command can become the turn's batch. */
 bool node_copy_large(struct node *node, const struct client *client,
-                     const struct kv_command *command);
+                     const struct kv_record *record);
 size_t node_take_large(struct node *node); /* returns the size of its entry */
 /* Whether a large command is the turn's batch, or will be at once, so that no other command may
  * join it. */

@@ -68,27 +68,27 @@ static bool answer_call(struct node *node, const struct pending_list *list,
                         const struct pending_request *pending, const struct kv_key *key)
 {
     struct kv_listener listener = client_listener(pending->client);
-    struct kv_call call;
+    struct kv_op op;
 
-    kv_call_read(pending_list_asked(list, pending), pending->asked_size, &call);
-    call.slot = key->slot;
-    call.key_hash = key->hash;
-    if (call.opcode != KV_CALL_SAY && !node_has_rights(node, pending->rights)) {
+    kv_op_read(pending_list_asked(list, pending), pending->asked_size, &op);
+    op.slot = key->slot;
+    op.key_hash = key->hash;
+    if (op.opcode != KV_OP_LITERAL && !node_has_rights(node, pending->rights)) {
         node_tell_lost_rights(&listener);
         return true;
     }
     const uint64_t clock_ms = log_clock_ms(&node->clock, node->now_ns);
-    if (node_may_wait(&call))
-        return node_ask_or_wait(node, pending, &call, clock_ms);
+    if (node_may_wait(&op))
+        return node_ask_or_wait(node, pending, &op, clock_ms);
     const struct kv_listener *to = pending->noreply ? NULL : &listener;
     if (pending->is_for_this_node &&
-        !node_freeze_if_asked(node, pending->client, &call, clock_ms, to))
+        !node_freeze_if_asked(node, pending->client, &op, clock_ms, to))
         return true;
     const uint64_t looked_ns = node->breath.looked_ns;
     steps_add(&node->steps);
-    node_ask(node, &call, clock_ms, to);
+    node_ask(node, &op, clock_ms, to);
     if (node->breath.looked_ns != looked_ns)
-        node_note_long(node, &call, looked_ns);
+        node_note_long(node, &op, looked_ns);
     return true;
 }
 
@@ -100,7 +100,7 @@ static void answer_read(struct node *node, const struct pending_list *list,
         return;
     }
     node->counters.reads++;
-    if (pending->type != REQUEST_CALL)
+    if (pending->type != REQUEST_OP)
         node_tell_index(node, pending->client, node->applied_index);
     else if (!answer_call(node, list, pending, key)) {
         node->waiting.count--;
@@ -122,8 +122,8 @@ static void look_ahead(const struct node *node, const struct pending_list *list,
     uint32_t count = 0;
 
     for (size_t i = first; i < list->count && count < KV_PREFETCH_MAX; i++)
-        keys[count++] = list->ops[i].type == REQUEST_CALL
-                            ? kv_call_key(pending_list_asked(list, &list->ops[i]))
+        keys[count++] = list->ops[i].type == REQUEST_OP
+                            ? kv_op_key(pending_list_asked(list, &list->ops[i]))
                             : (struct kv_key){ 0 };
     kv_prefetch(node->kv, keys, count);
 }
@@ -234,7 +234,7 @@ static uint64_t weight_of(const struct kv_cost *cost)
     return cost->collection + cost->added + cost->longest;
 }
 
-void node_count_command(struct node_waiting *waiting, size_t size, const struct kv_cost *cost)
+void node_count_record(struct node_waiting *waiting, size_t size, const struct kv_cost *cost)
 {
     count_command(waiting, size, cost);
     waiting->overtaking += weight_of(cost);
@@ -246,37 +246,37 @@ uint64_t node_overtaken_bytes(const struct node_waiting *waiting, const struct k
 }
 
 void node_wait_for_batch(struct node *node, struct client *client, const struct request *request,
-                         const struct kv_command *command, const struct kv_cost *cost)
+                         const struct kv_record *record, const struct kv_cost *cost)
 {
     struct node_waiting *waiting = &node->waiting;
     struct pending_request pending = node_make_pending(node, client, request);
-    size_t size = kv_command_size(command);
+    size_t size = kv_record_size(record);
 
     node_group_add(node, client,
                    client_is_stream(client) || client_mark(client) != waiting->batch_last);
     count_command(waiting, size, cost);
     waiting->sources += cost->sources;
-    if (node_is_large(command)) {
+    if (node_is_large(record)) {
         waiting->size = node_take_large(node);
     } else {
         node_reserve_batch(waiting, size);
-        waiting->size += encode_command(command, waiting->bytes + waiting->size, &node->steps);
+        waiting->size += encode_record(record, waiting->bytes + waiting->size, &node->steps);
     }
     pending.is_write = true;
     pending_list_push(&waiting->ops, &pending, NULL);
     client_set_mark(client, waiting->batch_last);
 }
 
-void node_add_own(struct node *node, const struct kv_command *command, const struct kv_cost *cost)
+void node_add_own(struct node *node, const struct kv_record *record, const struct kv_cost *cost)
 {
     struct node_waiting *waiting = &node->waiting;
     const struct pending_request pending = { .is_write = true, .type = REQUEST_WAIT };
-    size_t size = kv_command_size(command);
+    size_t size = kv_record_size(record);
 
     node_group_add_taker(node);
     count_command(waiting, size, cost);
     node_reserve_batch(waiting, size);
-    waiting->size += encode_command(command, waiting->bytes + waiting->size, &node->steps);
+    waiting->size += encode_record(record, waiting->bytes + waiting->size, &node->steps);
     pending_list_push(&waiting->ops, &pending, NULL);
 }
 
@@ -285,8 +285,8 @@ static struct pending_request make_read(struct node *node, struct client *client
 {
     struct pending_request pending = node_make_pending(node, client, request);
 
-    if (request->type == REQUEST_CALL)
-        pending.asked_size = (uint32_t)kv_call_size(&request->call);
+    if (request->type == REQUEST_OP)
+        pending.asked_size = (uint32_t)kv_op_size(&request->op);
     return pending;
 }
 
@@ -296,7 +296,7 @@ static void push_read(struct node *node, struct pending_list *list,
     uint8_t *asked = pending_list_add(list, pending);
 
     if (pending->asked_size > 0)
-        encode_call(&request->call, asked, &node->steps);
+        encode_op(&request->op, asked, &node->steps);
 }
 
 void node_push_read(struct node *node, struct pending_list *list, struct client *client,

@@ -79,16 +79,16 @@ bool node_has_batch_left(const struct node *node);
 bool node_round_can_open(const struct node *node);
 /* Adds the write to the turn's batch. It is answered when that is applied. */
 void node_wait_for_batch(struct node *node, struct client *client, const struct request *request,
-                         const struct kv_command *command, const struct kv_cost *cost);
+                         const struct kv_record *record, const struct kv_cost *cost);
 /* The same for a command of the leader's own, which nobody waits for. */
-void node_add_own(struct node *node, const struct kv_command *command, const struct kv_cost *cost);
+void node_add_own(struct node *node, const struct kv_record *record, const struct kv_cost *cost);
 /* Also used by scripts, which make their own part of the batch. node_make_pending() makes a waiting
- * operation. node_reserve_batch() makes room for commands of `size` bytes. node_count_command()
+ * operation. node_reserve_batch() makes room for commands of `size` bytes. node_count_record()
  * counts a script's command of `size` bytes. node_collecting_round() is the round that collects reads. */
 struct pending_request node_make_pending(struct node *node, struct client *client,
                                          const struct request *request);
 void node_reserve_batch(struct node_waiting *waiting, size_t size);
-void node_count_command(struct node_waiting *waiting, size_t size, const struct kv_cost *cost);
+void node_count_record(struct node_waiting *waiting, size_t size, const struct kv_cost *cost);
 /* By how much the batch's other commands may grow the store more, if a script of this cost joins those
  * that come before them. */
 uint64_t node_overtaken_bytes(const struct node_waiting *waiting, const struct kv_cost *cost);

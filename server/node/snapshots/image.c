@@ -162,7 +162,7 @@ static size_t rest_size(uint32_t version)
 
 static uint32_t version_of(const struct cluster_identity *identity)
 {
-    if (identity->feature_level < ENTRY_LEVEL_CALLS)
+    if (identity->feature_level < ENTRY_LEVEL_OPS)
         return NODE_IMAGE_VERSION_MIN;
     return identity->feature_level < ENTRY_LEVEL_DATABASES ? NODE_IMAGE_VERSION_UNIX
                                                            : NODE_IMAGE_VERSION;

@@ -68,7 +68,7 @@ static const char *answer_to(const struct request *request)
         return world.answer;
     if (request->noreply)
         return "";
-    return request->call.opcode == KV_CALL_SET ? "OK 5\r\n" : "ERR_NOT_FOUND\r\n";
+    return request->op.opcode == KV_OP_SET ? "OK 5\r\n" : "ERR_NOT_FOUND\r\n";
 }
 
 static void on_bytes(void *owner, struct net_end *end)

@@ -28,13 +28,13 @@ static inline void kv_hear_result(void *context, const struct kv_answer *answer)
 }
 
 /* Of a call: KV_OK, whatever it answers. */
-static inline void kv_apply_for(struct kv *kv, const struct kv_command *command,
+static inline void kv_apply_for(struct kv *kv, const struct kv_record *command,
                                 struct kv_result *result)
 {
     const struct kv_listener listener = { kv_hear_result, result };
 
     *result = (struct kv_result){ .status = KV_OK };
-    kv_apply(kv, command, command->type == KV_CALL ? NULL : &listener);
+    kv_apply(kv, command, command->type == KV_RECORD_OP ? NULL : &listener);
 }
 
 /* -- What it has ----------------------------------------------------------------------------------- */

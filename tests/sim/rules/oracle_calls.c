@@ -14,28 +14,32 @@
 struct meaning {
     enum op_type type;
     bool writes;
-    struct kv_command command; /* of a read: the key alone */
-    char key[OP_KEY_MAX];      /* the command's, if it is not in database 0 */
+    struct kv_record command; /* of a read: the key alone */
+    char key[OP_KEY_MAX];     /* the command's, if it is not in database 0 */
 };
 
 static const struct {
     enum kv_opcode opcode;
     enum op_type type;
     bool writes;
-    enum kv_command_type command;
+    enum kv_record_type command;
 } meanings[] = {
-    { KV_CALL_GET, OP_GET, false, KV_SET },         { KV_CALL_GET_VERSION, OP_GETM, false, KV_SET },
-    { KV_CALL_SET, OP_SET, true, KV_SET },          { KV_CALL_SET_VERSION, OP_CAS, true, KV_CAS },
-    { KV_CALL_DELETE, OP_DELETE, true, KV_DELETE }, { KV_CALL_HGET, OP_GET, false, KV_SET },
-    { KV_CALL_HSET, OP_SET, true, KV_SET },         { KV_CALL_HDEL, OP_DELETE, true, KV_DELETE },
+    { KV_OP_GET, OP_GET, false, KV_RECORD_SET },
+    { KV_OP_GET_VERSION, OP_GETM, false, KV_RECORD_SET },
+    { KV_OP_SET, OP_SET, true, KV_RECORD_SET },
+    { KV_OP_CAS, OP_CAS, true, KV_RECORD_CAS },
+    { KV_OP_DEL, OP_DELETE, true, KV_RECORD_DELETE },
+    { KV_OP_HGET, OP_GET, false, KV_RECORD_SET },
+    { KV_OP_HSET, OP_SET, true, KV_RECORD_SET },
+    { KV_OP_HDEL, OP_DELETE, true, KV_RECORD_DELETE },
 };
 #define MEANING_COUNT (sizeof meanings / sizeof meanings[0])
 
 /* False: no client asks for that. */
-static bool find_meaning(const struct kv_call *call, struct meaning *meaning)
+static bool find_meaning(const struct kv_op *call, struct meaning *meaning)
 {
-    const bool is_of_field = call->opcode == KV_CALL_HGET || call->opcode == KV_CALL_HSET ||
-                             call->opcode == KV_CALL_HDEL;
+    const bool is_of_field =
+        call->opcode == KV_OP_HGET || call->opcode == KV_OP_HSET || call->opcode == KV_OP_HDEL;
     const uint16_t allowed = is_of_field ? KV_AS_WORD : KV_AT_FROM_NOW;
     const uint32_t database = is_of_field ? OP_FIELDS : call->database;
     struct kv_argument key = { 0 }, value = { 0 };
@@ -46,10 +50,10 @@ static bool find_meaning(const struct kv_call *call, struct meaning *meaning)
     if (i == MEANING_COUNT || (call->options & ~allowed) != 0 || call->count > 2u + is_of_field)
         return false;
     if (is_of_field)
-        (void)kv_call_next(call, &offset, &key); /* the hash */
-    (void)kv_call_next(call, &offset,
-                       &key); /* it has what its opcode needs, or it would be no call */
-    (void)kv_call_next(call, &offset, &value);
+        (void)kv_op_next(call, &offset, &key); /* the hash */
+    (void)kv_op_next(call, &offset,
+                     &key); /* it has what its opcode needs, or it would be no call */
+    (void)kv_op_next(call, &offset, &value);
     *meaning = (struct meaning){
         .type = meanings[i].type,
         .writes = meanings[i].writes,
@@ -77,27 +81,27 @@ static bool find_meaning(const struct kv_call *call, struct meaning *meaning)
 
 /* The calls between MULTI and EXEC, from `*offset` on; begin with `*offset` 0. False: there are no more. */
 static bool next_part(const struct oracle *oracle, const struct entry *entry,
-                      const struct kv_call *exec, size_t *offset, struct meaning *part)
+                      const struct kv_op *exec, size_t *offset, struct meaning *part)
 {
     struct kv_argument argument;
-    struct kv_call call;
+    struct kv_op call;
 
     int64_t skipped = *offset == 0 ? 2 * exec->numbers[0] : 0;
 
     for (int64_t i = 0; i < skipped; i++)
-        (void)kv_call_next(exec, offset, &argument); /* what is watched */
+        (void)kv_op_next(exec, offset, &argument); /* what is watched */
     do {
-        if (!kv_call_next(exec, offset, &argument))
+        if (!kv_op_next(exec, offset, &argument))
             return false;
-    } while (kv_call_decode(argument.bytes, argument.size, &call) &&
-             call.opcode == KV_CALL_SAY); /* the place of a SELECT, or the answer of a script */
-    if (!kv_call_decode(argument.bytes, argument.size, &call) || !find_meaning(&call, part))
+    } while (kv_op_decode(argument.bytes, argument.size, &call) &&
+             call.opcode == KV_OP_LITERAL); /* the place of a SELECT, or the answer of a script */
+    if (!kv_op_decode(argument.bytes, argument.size, &call) || !find_meaning(&call, part))
         ledger_fail_entry(oracle, entry, "S17", "holds a transaction that no client makes");
     return true;
 }
 
 static struct exec *find_exec(const struct oracle *oracle, const struct entry *entry,
-                              const struct kv_call *call)
+                              const struct kv_op *call)
 {
     struct meaning part;
     size_t offset = 0;
@@ -112,7 +116,7 @@ static struct exec *find_exec(const struct oracle *oracle, const struct entry *e
 
 static bool is_asked_for(const struct op *op, const struct meaning *part)
 {
-    const struct kv_command *command = &part->command;
+    const struct kv_record *command = &part->command;
 
     return op->type == part->type && strlen(op->key) == command->key_size &&
            memcmp(op->key, command->key, command->key_size) == 0 &&
@@ -129,8 +133,8 @@ static int skip_reads(const struct oracle *oracle, const struct exec *exec, int 
     return i;
 }
 
-static void apply_parts(struct oracle *oracle, const struct entry *entry,
-                        const struct kv_call *call, const struct exec *exec)
+static void apply_parts(struct oracle *oracle, const struct entry *entry, const struct kv_op *call,
+                        const struct exec *exec)
 {
     struct meaning part;
     size_t offset = 0;
@@ -167,7 +171,7 @@ static uint64_t size_read(const struct oracle *oracle, const struct exec *exec)
     return size;
 }
 
-static void apply_exec(struct oracle *oracle, const struct entry *entry, const struct kv_call *call,
+static void apply_exec(struct oracle *oracle, const struct entry *entry, const struct kv_op *call,
                        bool is_done)
 {
     struct exec *exec = find_exec(oracle, entry, call);
@@ -214,18 +218,18 @@ static uint64_t last_version(const struct kv *kv)
     return stats.last_version;
 }
 
-void calls_apply_to_reference(struct oracle *oracle, const struct kv_call *call,
+void calls_apply_to_reference(struct oracle *oracle, const struct kv_op *call,
                               const struct kv_listener *listener)
 {
     uint64_t version = last_version(oracle->reference);
 
-    kv_call(oracle->reference, call, listener);
+    kv_op_apply(oracle->reference, call, listener);
     for (; version < last_version(oracle->reference); version++)
         shadow_skip_version(oracle->shadow);
 }
 
-static void apply_alone(struct oracle *oracle, const struct entry *entry,
-                        const struct kv_call *call, const struct kv_answer *answer)
+static void apply_alone(struct oracle *oracle, const struct entry *entry, const struct kv_op *call,
+                        const struct kv_answer *answer)
 {
     struct meaning meaning;
     struct shadow_effect effect;
@@ -241,13 +245,13 @@ static void apply_alone(struct oracle *oracle, const struct entry *entry,
         client_on_command(oracle, &meaning.command, &effect);
 }
 
-void calls_apply(struct oracle *oracle, const struct entry *entry, const struct kv_command *command)
+void calls_apply(struct oracle *oracle, const struct entry *entry, const struct kv_record *command)
 {
     struct heard heard = { 0 };
     const struct kv_listener listener = { .tell = hear, .context = &heard };
-    struct kv_call call;
+    struct kv_op call;
 
-    if (!kv_call_decode(command->value, command->value_size, &call))
+    if (!kv_op_decode(command->value, command->value_size, &call))
         ledger_fail_entry(oracle, entry, "S8", "holds a call that cannot be read");
     if (memmem(command->value, command->value_size, PIPELINE_MARK, strlen(PIPELINE_MARK)) != NULL) {
         calls_apply_to_reference(oracle, &call, NULL);
@@ -256,10 +260,10 @@ void calls_apply(struct oracle *oracle, const struct entry *entry, const struct 
     if (collections_apply(oracle, entry, command, &call) ||
         elements_apply(oracle, entry, command, &call) || users_apply(oracle, entry, &call))
         return;
-    kv_call(oracle->reference, &call, &listener);
-    if (call.opcode == KV_CALL_SET_UNIX_TIME || messages_are_all(&call))
+    kv_op_apply(oracle->reference, &call, &listener);
+    if (call.opcode == KV_OP_SET_UNIX_TIME || messages_are_all(&call))
         return;
-    if (call.opcode == KV_CALL_TOGETHER)
+    if (call.opcode == KV_OP_MULTI)
         apply_exec(oracle, entry, &call, heard.first.type != KV_ANSWER_NULL_ARRAY);
     else
         apply_alone(oracle, entry, &call, &heard.first);

@@ -128,7 +128,7 @@ static void check_count(const struct oracle *oracle, const struct deleted_key *d
                    deleted->count, deleted->key, deleted->asked, deleted->refused);
 }
 
-static void add_deletion(struct oracle *oracle, const struct kv_command *command,
+static void add_deletion(struct oracle *oracle, const struct kv_record *command,
                          const struct shadow_effect *effect)
 {
     char key[OP_KEY_MAX] = { 0 };
@@ -185,10 +185,10 @@ static bool claim(struct deleted_key *deleted, enum kv_status status, struct sha
 
 /* -- Commands ------------------------------------------------------------------------------------ */
 
-static bool is_asked_for(const struct asked *asked, const struct kv_command *command)
+static bool is_asked_for(const struct asked *asked, const struct kv_record *command)
 {
     const struct op *op = &asked->op;
-    enum op_type type = command->type == KV_SET ? OP_SET : OP_CAS;
+    enum op_type type = command->type == KV_RECORD_SET ? OP_SET : OP_CAS;
 
     return op->type == type && strlen(op->key) == command->key_size &&
            memcmp(op->key, command->key, command->key_size) == 0 &&
@@ -196,12 +196,12 @@ static bool is_asked_for(const struct asked *asked, const struct kv_command *com
            (type == OP_SET || op->compare == command->compare);
 }
 
-void client_on_command(struct oracle *oracle, const struct kv_command *command,
+void client_on_command(struct oracle *oracle, const struct kv_record *command,
                        const struct shadow_effect *effect)
 {
     struct trace *trace = oracle->options.trace;
 
-    if (command->type == KV_DELETE) {
+    if (command->type == KV_RECORD_DELETE) {
         add_deletion(oracle, command, effect);
         return;
     }

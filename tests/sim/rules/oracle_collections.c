@@ -115,9 +115,9 @@ static void read_again(const struct oracle *oracle, struct about_collections *re
 {
     struct hearing hearing = { .request = request };
     const struct kv_listener listener = { hear, &hearing };
-    struct kv_call call;
+    struct kv_op call;
 
-    kv_call_read(buffer_front(&request->read), request->read.size, &call);
+    kv_op_read(buffer_front(&request->read), request->read.size, &call);
     kv_ask(oracle->reference, &call, shadow_clock_ms(oracle->shadow, oracle->ledger.last),
            &listener);
     note_answer(&hearing);
@@ -138,20 +138,20 @@ void collections_on_entry(struct oracle *oracle)
 
 /* How many commands the call carries out. `has_answer`: the leader of another node's client has put the answer to its
  * script behind them. */
-static int count_commands(const struct kv_call *call, bool *has_answer)
+static int count_commands(const struct kv_op *call, bool *has_answer)
 {
     struct kv_argument argument;
-    struct kv_call inner = { 0 };
+    struct kv_op inner = { 0 };
     size_t offset = 0;
 
-    while (call->opcode == KV_CALL_TOGETHER && kv_call_next(call, &offset, &argument))
-        (void)kv_call_decode(argument.bytes, argument.size, &inner);
-    *has_answer = inner.opcode == KV_CALL_SAY;
-    return call->opcode == KV_CALL_TOGETHER ? (int)call->count - *has_answer : 1;
+    while (call->opcode == KV_OP_MULTI && kv_op_next(call, &offset, &argument))
+        (void)kv_op_decode(argument.bytes, argument.size, &inner);
+    *has_answer = inner.opcode == KV_OP_LITERAL;
+    return call->opcode == KV_OP_MULTI ? (int)call->count - *has_answer : 1;
 }
 
 bool collections_apply(struct oracle *oracle, const struct entry *entry,
-                       const struct kv_command *command, const struct kv_call *call)
+                       const struct kv_record *command, const struct kv_op *call)
 {
     const char *mark =
         memmem(command->value, command->value_size, COLLECTIONS_MARK, strlen(COLLECTIONS_MARK));
@@ -165,7 +165,7 @@ bool collections_apply(struct oracle *oracle, const struct entry *entry,
     if (request->index != 0 || request->was_refused)
         fail(oracle, "S17", number, "commits at %" PRIu64 ", and %s", entry->index,
              request->was_refused ? "was refused" : "has done so before");
-    struct hearing hearing = { .request = request, .has_head = call->opcode == KV_CALL_TOGETHER };
+    struct hearing hearing = { .request = request, .has_head = call->opcode == KV_OP_MULTI };
     const struct kv_listener listener = { hear, &hearing };
     bool has_answer;
 
@@ -258,8 +258,8 @@ void collections_check_end(struct oracle *oracle)
         { lowest, sizeof lowest },
         { highest, sizeof highest },
     };
-    struct kv_call call = {
-        .opcode = KV_CALL_XPENDING, .numbers = { INT32_MAX, 0 }, .count = 4, .arguments = bytes
+    struct kv_op call = {
+        .opcode = KV_OP_XPENDING, .numbers = { INT32_MAX, 0 }, .count = 4, .arguments = bytes
     };
     for (int i = 0; i < 4; i++)
         call.arguments_size += kv_argument_encode(&arguments[i], bytes + call.arguments_size);
@@ -297,10 +297,10 @@ static void make_call(const struct collections_request *asked, struct buffer *ca
     }
     const char *error = command_make(command_find(&arguments[0]), &input, &scratch, &request);
     assert(error == NULL);
-    if (!buffer_reserve(call, kv_call_size(&request.call)))
+    if (!buffer_reserve(call, kv_op_size(&request.op)))
         abort();
-    kv_call_encode(&request.call, buffer_end(call));
-    buffer_added(call, kv_call_size(&request.call));
+    kv_op_encode(&request.op, buffer_end(call));
+    buffer_added(call, kv_op_size(&request.op));
     command_scratch_release(&scratch);
 }
 

@@ -58,13 +58,13 @@ static void keep_number(void *context, const struct kv_answer *answer)
 static int64_t ask(const struct oracle *oracle, enum kv_opcode opcode, const char *key,
                    int64_t about)
 {
-    struct kv_call call = { .opcode = opcode, .numbers = { about }, .database = ELEMENTS_DATABASE };
+    struct kv_op call = { .opcode = opcode, .numbers = { about }, .database = ELEMENTS_DATABASE };
     int64_t number = -1;
     const struct kv_listener listener = { .tell = keep_number, .context = &number };
 
-    kv_call_add(&call, (const uint8_t *)key, (uint32_t)strlen(key));
-    if (opcode == KV_CALL_XINFO || opcode == KV_CALL_XPENDING)
-        kv_call_add(&call, (const uint8_t *)"all", 3);
+    kv_op_add(&call, (const uint8_t *)key, (uint32_t)strlen(key));
+    if (opcode == KV_OP_XINFO || opcode == KV_OP_XPENDING)
+        kv_op_add(&call, (const uint8_t *)"all", 3);
     kv_ask(oracle->reference, &call, 0, &listener);
     return number;
 }
@@ -79,10 +79,10 @@ static void note_lacks(struct oracle *oracle)
     uint32_t lacks = 0;
 
     for (size_t i = 0; i < sizeof keys / sizeof keys[0]; i++)
-        if (ask(oracle, *keys[i] == 'r' ? KV_CALL_ZCARD : KV_CALL_LLEN, keys[i], 0) == 0)
+        if (ask(oracle, *keys[i] == 'r' ? KV_OP_ZCARD : KV_OP_LLEN, keys[i], 0) == 0)
             lacks |= (uint32_t)LACK_JOBS0 << i;
     for (size_t i = 0; i < sizeof streams / sizeof streams[0]; i++) {
-        const int64_t unread = ask(oracle, KV_CALL_XINFO, streams[i], KV_INFO_UNREAD);
+        const int64_t unread = ask(oracle, KV_OP_XINFO, streams[i], KV_INFO_UNREAD);
         if (unread <= 0)
             lacks |= (uint32_t)(unread == 0 ? LACK_LOG0 : LACK_GROUP0) << i;
     }
@@ -110,14 +110,14 @@ bool oracle_has_lacked(const struct oracle *oracle, uint64_t since, uint32_t lac
 
 /* Counts what the call brings. */
 static void count_brought(struct oracle *oracle, const struct entry *entry,
-                          const struct kv_call *call)
+                          const struct kv_op *call)
 {
     struct kv_argument argument;
     size_t offset = 0;
 
-    while ((call->opcode == KV_CALL_LPUSH || call->opcode == KV_CALL_ZADD ||
-            call->opcode == KV_CALL_XADD) &&
-           kv_call_next(call, &offset, &argument)) {
+    while (
+        (call->opcode == KV_OP_LPUSH || call->opcode == KV_OP_ZADD || call->opcode == KV_OP_XADD) &&
+        kv_op_next(call, &offset, &argument)) {
         uint64_t number = number_of(&argument);
         if (number == 0)
             continue;
@@ -132,20 +132,20 @@ static void count_brought(struct oracle *oracle, const struct entry *entry,
 }
 
 /* Whether the call is about elements. The parts of a transaction are all in one database here. */
-static bool visit(struct oracle *oracle, const struct entry *entry, const struct kv_call *call)
+static bool visit(struct oracle *oracle, const struct entry *entry, const struct kv_op *call)
 {
     struct kv_argument argument;
-    struct kv_call inner;
+    struct kv_op inner;
     size_t offset = 0;
     bool is_about = false;
 
-    if (call->opcode != KV_CALL_TOGETHER) {
+    if (call->opcode != KV_OP_MULTI) {
         if (call->database == ELEMENTS_DATABASE)
             count_brought(oracle, entry, call);
         return call->database == ELEMENTS_DATABASE;
     }
-    while (kv_call_next(call, &offset, &argument))
-        if (kv_call_decode(argument.bytes, argument.size, &inner))
+    while (kv_op_next(call, &offset, &argument))
+        if (kv_op_decode(argument.bytes, argument.size, &inner))
             is_about |= visit(oracle, entry, &inner);
     return is_about;
 }
@@ -180,14 +180,14 @@ static void note_taken(void *context, const struct kv_answer *answer)
 }
 
 /* The consumer's name is "r<number>". */
-struct group_read *elements_find_read(const struct oracle *oracle, const struct kv_call *call)
+struct group_read *elements_find_read(const struct oracle *oracle, const struct kv_op *call)
 {
     struct kv_argument consumer = { 0 };
     char text[24] = { 0 };
     size_t offset = 0;
 
     for (int i = 0; i < 4; i++)
-        (void)kv_call_next(call, &offset, &consumer);
+        (void)kv_op_next(call, &offset, &consumer);
     if (consumer.size < sizeof text)
         memcpy(text, consumer.bytes, consumer.size);
     const uint64_t number = strtoull(text + 1, NULL, 10);
@@ -196,7 +196,7 @@ struct group_read *elements_find_read(const struct oracle *oracle, const struct 
 }
 
 static struct group_read *get_read(const struct oracle *oracle, const struct entry *entry,
-                                   const struct kv_call *call)
+                                   const struct kv_op *call)
 {
     struct group_read *read = elements_find_read(oracle, call);
 
@@ -209,7 +209,7 @@ static struct group_read *get_read(const struct oracle *oracle, const struct ent
 
 /* Of waits, the log has only the calls that serve them, and each is served once. */
 static void check_once(struct oracle *oracle, const struct entry *entry,
-                       const struct kv_command *command)
+                       const struct kv_record *command)
 {
     for (size_t i = 0; i < SERVED_KEPT; i++)
         if (oracle->served[i].client == command->client &&
@@ -220,14 +220,14 @@ static void check_once(struct oracle *oracle, const struct entry *entry,
 }
 
 bool elements_apply(struct oracle *oracle, const struct entry *entry,
-                    const struct kv_command *command, const struct kv_call *call)
+                    const struct kv_record *command, const struct kv_op *call)
 {
     struct taking taking = { .oracle = oracle, .entry = entry };
     const struct kv_listener listener = { .tell = note_taken, .context = &taking };
 
     if (!visit(oracle, entry, call))
         return false;
-    if (call->opcode == KV_CALL_XREADGROUP)
+    if (call->opcode == KV_OP_XREADGROUP)
         taking.read = get_read(oracle, entry, call);
     calls_apply_to_reference(oracle, call, &listener);
     note_lacks(oracle);
@@ -358,17 +358,17 @@ static void see_entry(void *context, const struct kv_answer *answer)
 static void see_stream(struct oracle *oracle, const char *key)
 {
     static const uint8_t ids[2][16] = { { 0 }, { 255, 255, 255, 255, 255, 255, 255, 255 } };
-    const int64_t pending = ask(oracle, KV_CALL_XPENDING, key, 0);
-    const int64_t unread = ask(oracle, KV_CALL_XINFO, key, KV_INFO_UNREAD);
+    const int64_t pending = ask(oracle, KV_OP_XPENDING, key, 0);
+    const int64_t unread = ask(oracle, KV_OP_XINFO, key, KV_INFO_UNREAD);
     struct reading reading = { oracle, pending };
     uint8_t bytes[64];
-    struct kv_call call = { .opcode = KV_CALL_XRANGE,
-                            .numbers = { -1 },
-                            .database = ELEMENTS_DATABASE,
-                            .count = 3,
-                            .arguments = bytes };
+    struct kv_op call = { .opcode = KV_OP_XRANGE,
+                          .numbers = { -1 },
+                          .database = ELEMENTS_DATABASE,
+                          .count = 3,
+                          .arguments = bytes };
 
-    if (pending + unread > 0 && pending + unread != ask(oracle, KV_CALL_XLEN, key, 0))
+    if (pending + unread > 0 && pending + unread != ask(oracle, KV_OP_XLEN, key, 0))
         trace_fail(oracle->options.trace, "S30",
                    "of the entries of %s, %" PRId64 " are pending, %" PRId64
                    " are not read, and others are neither",
@@ -390,11 +390,11 @@ void elements_check_end(struct oracle *oracle)
         return; /* nothing was committed */
     for (size_t i = 0; i < sizeof keys / sizeof keys[0]; i++) {
         const bool is_sorted = *keys[i] == 'r';
-        struct kv_call call = { .opcode = is_sorted ? KV_CALL_ZRANDMEMBER : KV_CALL_LRANGE,
-                                .options = is_sorted ? KV_TO_GIVEN : 0,
-                                .numbers = { 0, is_sorted ? INT32_MAX : -1 },
-                                .database = ELEMENTS_DATABASE };
-        kv_call_add(&call, (const uint8_t *)keys[i], (uint32_t)strlen(keys[i]));
+        struct kv_op call = { .opcode = is_sorted ? KV_OP_ZRANDMEMBER : KV_OP_LRANGE,
+                              .options = is_sorted ? KV_TO_GIVEN : 0,
+                              .numbers = { 0, is_sorted ? INT32_MAX : -1 },
+                              .database = ELEMENTS_DATABASE };
+        kv_op_add(&call, (const uint8_t *)keys[i], (uint32_t)strlen(keys[i]));
         kv_ask(oracle->reference, &call, 0, &listener);
     }
     for (size_t i = 0; i < sizeof streams / sizeof streams[0]; i++)

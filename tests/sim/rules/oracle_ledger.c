@@ -68,18 +68,18 @@ bool ledger_agrees_on(const struct oracle *oracle, const uint8_t *key, size_t ke
 }
 
 static void apply_command(struct oracle *oracle, const struct entry *entry,
-                          const struct kv_command *command)
+                          const struct kv_record *command)
 {
     struct kv_result result;
     struct shadow_effect effect;
 
-    if (command->type == KV_CALL) {
+    if (command->type == KV_RECORD_OP) {
         calls_apply(oracle, entry, command);
         return;
     }
     kv_apply_for(oracle->reference, command, &result);
     shadow_apply(oracle->shadow, command, &effect);
-    bool same_version = result.status == KV_NOT_FOUND || command->type == KV_DELETE ||
+    bool same_version = result.status == KV_NOT_FOUND || command->type == KV_RECORD_DELETE ||
                         result.version == effect.version;
     if (result.status != effect.status || !same_version ||
         !ledger_agrees_on(oracle, command->key, command->key_size))
@@ -95,8 +95,8 @@ static void apply_commands(struct oracle *oracle, const struct entry *entry)
     uint32_t count = 0;
 
     for (; left > 0; count++) {
-        struct kv_command command;
-        size_t used = kv_command_decode(bytes, left, &command);
+        struct kv_record command;
+        size_t used = kv_record_decode(bytes, left, &command);
         if (used == 0)
             ledger_fail_entry(oracle, entry, "S8", "holds a command that cannot be read");
         apply_command(oracle, entry, &command);

@@ -40,17 +40,17 @@ void messages_begin(struct oracle *oracle)
     kv_observe(oracle->reference, &oracle->observer);
 }
 
-bool messages_are_all(const struct kv_call *call)
+bool messages_are_all(const struct kv_op *call)
 {
     struct kv_argument argument;
-    struct kv_call inner;
+    struct kv_op inner;
     size_t offset = 0;
 
-    if (call->opcode != KV_CALL_TOGETHER || call->count == 0)
-        return call->opcode == KV_CALL_PUBLISH;
-    while (kv_call_next(call, &offset, &argument))
-        if (!kv_call_decode(argument.bytes, argument.size, &inner) ||
-            (inner.opcode != KV_CALL_PUBLISH && inner.opcode != KV_CALL_SAY))
+    if (call->opcode != KV_OP_MULTI || call->count == 0)
+        return call->opcode == KV_OP_PUBLISH;
+    while (kv_op_next(call, &offset, &argument))
+        if (!kv_op_decode(argument.bytes, argument.size, &inner) ||
+            (inner.opcode != KV_OP_PUBLISH && inner.opcode != KV_OP_LITERAL))
             return false;
     return true;
 }

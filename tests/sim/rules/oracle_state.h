@@ -412,31 +412,30 @@ bool ledger_agrees_on(const struct oracle *oracle, const uint8_t *key, size_t ke
 
 /* -- oracle_calls.c ------------------------------------------------------------------------------ */
 
-/* Apply a command of type KV_CALL to both stores. */
-void calls_apply(struct oracle *oracle, const struct entry *entry,
-                 const struct kv_command *command);
+/* Apply a command of type KV_RECORD_OP to both stores. */
+void calls_apply(struct oracle *oracle, const struct entry *entry, const struct kv_record *command);
 
 /* Applies a call of which the model knows nothing. `listener` may be NULL. */
-void calls_apply_to_reference(struct oracle *oracle, const struct kv_call *call,
+void calls_apply_to_reference(struct oracle *oracle, const struct kv_op *call,
                               const struct kv_listener *listener);
 
 /* -- oracle_users.c ------------------------------------------------------------------------------ */
 
 void users_on_entry(struct oracle *oracle, const struct entry *entry); /* before it is applied */
 /* Applies a call that changes users. False: it does not. */
-bool users_apply(struct oracle *oracle, const struct entry *entry, const struct kv_call *call);
+bool users_apply(struct oracle *oracle, const struct entry *entry, const struct kv_op *call);
 
 /* -- oracle_messages.c --------------------------------------------------------------------------- */
 
 void messages_begin(struct oracle *oracle); /* there is a reference */
 /* The call changes no key: it publishes, or says the answer of a script, or moves the log's clock for one. */
-bool messages_are_all(const struct kv_call *call);
+bool messages_are_all(const struct kv_op *call);
 
 /* -- oracle_collections.c ------------------------------------------------------------------------ */
 
 /* If the call is of a request about collections: apply it, to the reference alone, and return true. */
 bool collections_apply(struct oracle *oracle, const struct entry *entry,
-                       const struct kv_command *command, const struct kv_call *call);
+                       const struct kv_record *command, const struct kv_op *call);
 void collections_on_entry(struct oracle *oracle); /* it has been applied */
 void collections_check_end(struct oracle *oracle);
 void collections_release(struct oracle *oracle);
@@ -447,14 +446,14 @@ void collections_release(struct oracle *oracle);
 #define ELEMENTS_DATABASE 9
 /* Applies a call about elements to the reference. False: it is about something else. */
 bool elements_apply(struct oracle *oracle, const struct entry *entry,
-                    const struct kv_command *command, const struct kv_call *call);
+                    const struct kv_record *command, const struct kv_op *call);
 void elements_check_end(struct oracle *oracle);
 /* The request of an XREADGROUP; NULL: no client has asked for it. */
-struct group_read *elements_find_read(const struct oracle *oracle, const struct kv_call *call);
+struct group_read *elements_find_read(const struct oracle *oracle, const struct kv_op *call);
 
 /* The numbers of waits begin here (server/node/requests/blocking/blocked_clients.h); those of forwarded requests are lower, and belong to
  * a term: in another one they may come again. */
-static inline bool is_of_wait(const struct kv_command *command)
+static inline bool is_of_wait(const struct kv_record *command)
 {
     return command->has_identity && (command->sequence & INT64_MAX) >= 1u << 24;
 }
@@ -483,7 +482,7 @@ void history_end_glimpses(struct oracle *oracle, size_t first, int count);
 /* -- oracle_client.c ----------------------------------------------------------------------------- */
 
 /* A command has committed, with this effect. */
-void client_on_command(struct oracle *oracle, const struct kv_command *command,
+void client_on_command(struct oracle *oracle, const struct kv_record *command,
                        const struct shadow_effect *effect);
 void client_check_end(struct oracle *oracle);
 /* An answer has come, and nothing has been made of it yet. */

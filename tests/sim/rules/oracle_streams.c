@@ -37,15 +37,15 @@ static void hear(void *context, const struct kv_answer *answer)
 static void ask(const struct oracle *oracle, const char *stream, const struct kv_argument *after,
                 int64_t count, const struct kv_listener *listener)
 {
-    struct kv_call call = { .opcode = KV_CALL_XREAD,
-                            .options = after->size == 0 ? KV_OR_IDS : 0,
-                            .numbers = { count },
-                            .database = ELEMENTS_DATABASE };
+    struct kv_op call = { .opcode = KV_OP_XREAD,
+                          .options = after->size == 0 ? KV_OR_IDS : 0,
+                          .numbers = { count },
+                          .database = ELEMENTS_DATABASE };
 
     if (oracle->reference == NULL)
         return;
-    kv_call_add(&call, (const uint8_t *)stream, (uint32_t)strlen(stream));
-    kv_call_add(&call, after->bytes, after->size);
+    kv_op_add(&call, (const uint8_t *)stream, (uint32_t)strlen(stream));
+    kv_op_add(&call, after->bytes, after->size);
     kv_ask(oracle->reference, &call, 0, listener);
 }
 

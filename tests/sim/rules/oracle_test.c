@@ -187,9 +187,9 @@ static void apply(struct node *node)
         }
         kv_begin(node->kv, entry->clock_ms);
         for (size_t at = ENTRY_HEADER_SIZE; entry->count > 0 && at < entry->size;) {
-            struct kv_command command;
+            struct kv_record command;
             struct kv_result result;
-            at += kv_command_decode(entry->bytes + at, entry->size - at, &command);
+            at += kv_record_decode(entry->bytes + at, entry->size - at, &command);
             kv_apply_for(node->kv, &command, &result);
         }
         node->applied++;
@@ -353,13 +353,13 @@ static void elect(struct rig *rig, int slot)
     }
 }
 
-static void propose(struct rig *rig, int slot, const struct kv_command *commands, uint32_t count)
+static void propose(struct rig *rig, int slot, const struct kv_record *commands, uint32_t count)
 {
     uint8_t bytes[BYTES_MAX];
     size_t size = 0;
     step(rig, slot, &(struct raft_event){ .type = RAFT_PROPOSE }, NULL);
     for (uint32_t i = 0; i < count; i++)
-        size += kv_command_encode(&commands[i], bytes + ENTRY_HEADER_SIZE + size);
+        size += kv_record_encode(&commands[i], bytes + ENTRY_HEADER_SIZE + size);
     seal(rig, slot, count == 0 ? ENTRY_CLOCK : ENTRY_COMMANDS, bytes, size, count);
 }
 
@@ -765,7 +765,7 @@ static void another_state(void)
     pump(rig);
     propose(rig, 0, NULL, 0);
     kv_apply_for(rig->nodes[1].kv,
-                 &(struct kv_command){ .type = KV_SET, .key = (uint8_t *)"k", .key_size = 1 },
+                 &(struct kv_record){ .type = KV_RECORD_SET, .key = (uint8_t *)"k", .key_size = 1 },
                  &result);
     rig->now_ms += 50;
     pump(rig);
@@ -1135,15 +1135,15 @@ static void commit(struct rig *rig, const struct op *op)
 {
     static uint8_t value[OP_VALUE_MIN];
     bool writes = op->type != OP_DELETE;
-    struct kv_command command = { .type = op->type == OP_SET   ? KV_SET
-                                          : op->type == OP_CAS ? KV_CAS
-                                                               : KV_DELETE,
-                                  .key = (const uint8_t *)op->key,
-                                  .key_size = (uint16_t)strlen(op->key),
-                                  .value = writes ? value : NULL,
-                                  .value_size = writes ? OP_VALUE_MIN : 0,
-                                  .compare = op->compare,
-                                  .ttl_ms = 1000 * op->ttl_s };
+    struct kv_record command = { .type = op->type == OP_SET   ? KV_RECORD_SET
+                                         : op->type == OP_CAS ? KV_RECORD_CAS
+                                                              : KV_RECORD_DELETE,
+                                 .key = (const uint8_t *)op->key,
+                                 .key_size = (uint16_t)strlen(op->key),
+                                 .value = writes ? value : NULL,
+                                 .value_size = writes ? OP_VALUE_MIN : 0,
+                                 .compare = op->compare,
+                                 .ttl_ms = 1000 * op->ttl_s };
     op_value(op->number, value, OP_VALUE_MIN);
     propose(rig, 0, &command, 1);
     pump(rig);
@@ -1505,11 +1505,11 @@ static struct transaction ask_exec(struct rig *rig, uint64_t first, const char *
     return transaction;
 }
 
-static size_t make_call(uint8_t *bytes, struct kv_call *call, const struct kv_argument *arguments)
+static size_t make_call(uint8_t *bytes, struct kv_op *call, const struct kv_argument *arguments)
 {
-    size_t size = KV_CALL_HEADER_SIZE;
+    size_t size = KV_OP_HEADER_SIZE;
 
-    kv_call_encode(call, bytes);
+    kv_op_encode(call, bytes);
     for (uint32_t i = 0; i < call->count; i++)
         size += kv_argument_encode(&arguments[i], bytes + size);
     return size;
@@ -1518,11 +1518,11 @@ static size_t make_call(uint8_t *bytes, struct kv_call *call, const struct kv_ar
 static size_t make_part(uint8_t *bytes, const struct op *op)
 {
     static const enum kv_opcode opcodes[] = {
-        [OP_GET] = KV_CALL_GET, [OP_SET] = KV_CALL_SET, [OP_DELETE] = KV_CALL_DELETE
+        [OP_GET] = KV_OP_GET, [OP_SET] = KV_OP_SET, [OP_DELETE] = KV_OP_DEL
     };
-    struct kv_call call = { .opcode = opcodes[op->type],
-                            .value_max = 100,
-                            .count = op->type == OP_SET ? 2 : 1 };
+    struct kv_op call = { .opcode = opcodes[op->type],
+                          .value_max = 100,
+                          .count = op->type == OP_SET ? 2 : 1 };
     uint8_t value[OP_VALUE_MIN];
     const struct kv_argument arguments[] = {
         { (const uint8_t *)op->key, (uint32_t)strlen(op->key) }, { value, OP_VALUE_MIN }
@@ -1538,7 +1538,7 @@ static void commit_exec(struct rig *rig, const struct transaction *transaction, 
 {
     uint8_t bytes[BYTES_MAX], parts[EXEC_OPS_MAX][BYTES_MAX / EXEC_OPS_MAX], wanted[8];
     struct kv_argument arguments[2 + EXEC_OPS_MAX];
-    struct kv_call call = { .opcode = KV_CALL_TOGETHER, .value_max = 100, .numbers = { 0, 0 } };
+    struct kv_op call = { .opcode = KV_OP_MULTI, .value_max = 100, .numbers = { 0, 0 } };
 
     for (int i = 0; i < 8; i++)
         wanted[i] = (uint8_t)(version >> 8 * i);
@@ -1553,9 +1553,10 @@ static void commit_exec(struct rig *rig, const struct transaction *transaction, 
         arguments[call.count++] = (struct kv_argument){ parts[i], (uint32_t)size };
     }
     size_t size = make_call(bytes, &call, arguments);
-    propose(rig, 0,
-            &(struct kv_command){ .type = KV_CALL, .value = bytes, .value_size = (uint32_t)size },
-            1);
+    propose(
+        rig, 0,
+        &(struct kv_record){ .type = KV_RECORD_OP, .value = bytes, .value_size = (uint32_t)size },
+        1);
     pump(rig);
 }
 

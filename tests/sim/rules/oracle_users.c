@@ -25,13 +25,13 @@ void users_on_entry(struct oracle *oracle, const struct entry *entry)
 
 /* Of a call that changes users, the last argument has its number: "~m17" or "m17". */
 static struct user_asked *find(const struct oracle *oracle, const struct entry *entry,
-                               const struct kv_call *call)
+                               const struct kv_op *call)
 {
     struct kv_argument last = { 0 };
     char text[24] = { 0 };
     size_t offset = 0;
 
-    while (kv_call_next(call, &offset, &last))
+    while (kv_op_next(call, &offset, &last))
         ;
     if (last.size < sizeof text)
         memcpy(text, last.bytes, last.size);
@@ -42,11 +42,11 @@ static struct user_asked *find(const struct oracle *oracle, const struct entry *
     return &oracle->user_asked[number - 1];
 }
 
-bool users_apply(struct oracle *oracle, const struct entry *entry, const struct kv_call *call)
+bool users_apply(struct oracle *oracle, const struct entry *entry, const struct kv_op *call)
 {
     struct user_moment next = { .index = entry->index };
 
-    if (call->opcode != KV_CALL_SET_USER && call->opcode != KV_CALL_DELETE_USERS)
+    if (call->opcode != KV_OP_ACL_SETUSER && call->opcode != KV_OP_ACL_DELUSER)
         return false;
     struct user_asked *asked = find(oracle, entry, call);
     if (asked->moment != 0 || asked->was_refused)

@@ -69,7 +69,7 @@ void oracle_group_given_up(struct oracle *oracle, uint64_t number)
 }
 
 /* -1: not known. */
-static int home_of(const struct oracle *oracle, const struct kv_command *command)
+static int home_of(const struct oracle *oracle, const struct kv_record *command)
 {
     for (int slot = 0; slot < RAFT_VOTERS_MAX; slot++)
         if (oracle->nodes[slot].home == command->client)
@@ -78,13 +78,13 @@ static int home_of(const struct oracle *oracle, const struct kv_command *command
 }
 
 static void check_call(struct oracle *oracle, int leader, const struct entry *entry,
-                       const struct kv_command *command)
+                       const struct kv_record *command)
 {
-    const struct kv_call call = kv_command_call(command);
+    const struct kv_op call = kv_record_op(command);
     const struct group_read *read =
-        call.opcode == KV_CALL_XREADGROUP ? elements_find_read(oracle, &call) : NULL;
+        call.opcode == KV_OP_XREADGROUP ? elements_find_read(oracle, &call) : NULL;
 
-    if (call.opcode == KV_CALL_LPUSH || call.opcode == KV_CALL_ZADD)
+    if (call.opcode == KV_OP_LPUSH || call.opcode == KV_OP_ZADD)
         return; /* it puts something back */
     if (read != NULL)
         oracle->nodes[read->node].home = command->client;
@@ -105,13 +105,13 @@ static void check_call(struct oracle *oracle, int leader, const struct entry *en
 
 void waits_on_entry(struct oracle *oracle, int slot, const struct entry *entry)
 {
-    struct kv_command command;
+    struct kv_record command;
     size_t size;
 
     if (entry->kind != ENTRY_COMMANDS)
         return;
     for (size_t at = 0, end = entry->size - ENTRY_HEADER_SIZE;
-         at < end && (size = kv_command_decode(entry->payload + at, end - at, &command)) > 0;
+         at < end && (size = kv_record_decode(entry->payload + at, end - at, &command)) > 0;
          at += size)
         if (is_of_wait(&command))
             check_call(oracle, slot, entry, &command);

@@ -208,7 +208,7 @@ static uint64_t expiry_of(uint64_t clock_ms, uint64_t ttl_ms)
     return clock_ms >= latest || ttl_ms > latest - clock_ms ? latest : clock_ms + ttl_ms;
 }
 
-static void write_key(struct shadow *shadow, struct key *key, const struct kv_command *command,
+static void write_key(struct shadow *shadow, struct key *key, const struct kv_record *command,
                       struct shadow_effect *effect)
 {
     if (key == NULL)
@@ -242,14 +242,14 @@ void shadow_begin_parts(struct shadow *shadow)
     shadow->command_count++;
 }
 
-void shadow_apply(struct shadow *shadow, const struct kv_command *command,
+void shadow_apply(struct shadow *shadow, const struct kv_record *command,
                   struct shadow_effect *effect)
 {
     shadow_begin_parts(shadow);
     shadow_apply_part(shadow, command, effect);
 }
 
-void shadow_apply_part(struct shadow *shadow, const struct kv_command *command,
+void shadow_apply_part(struct shadow *shadow, const struct kv_record *command,
                        struct shadow_effect *effect)
 {
     struct key *key = find_key(shadow, command->key, command->key_size);
@@ -257,10 +257,10 @@ void shadow_apply_part(struct shadow *shadow, const struct kv_command *command,
     bool is_there = state_now(shadow, key, &now);
 
     *effect = (struct shadow_effect){ .status = KV_NOT_FOUND, .place = shadow_end(shadow) };
-    if (command->type == KV_DELETE) {
+    if (command->type == KV_RECORD_DELETE) {
         if (is_there)
             delete_key(shadow, key, effect);
-    } else if (command->type == KV_SET || command->compare == now.version) {
+    } else if (command->type == KV_RECORD_SET || command->compare == now.version) {
         write_key(shadow, key, command, effect);
     } else if (is_there) {
         effect->status = KV_VERSION_DIFFERS;

@@ -45,13 +45,13 @@ void shadow_free(struct shadow *shadow); /* accepts NULL */
 
 /* The next entry; its clock takes keys away. */
 void shadow_begin(struct shadow *shadow, uint64_t clock_ms);
-void shadow_apply(struct shadow *shadow, const struct kv_command *command,
+void shadow_apply(struct shadow *shadow, const struct kv_record *command,
                   struct shadow_effect *effect);
 /* Something else has taken a version. */
 void shadow_skip_version(struct shadow *shadow);
 /* A command that is made of several, all of which are at its place. */
 void shadow_begin_parts(struct shadow *shadow);
-void shadow_apply_part(struct shadow *shadow, const struct kv_command *part,
+void shadow_apply_part(struct shadow *shadow, const struct kv_record *part,
                        struct shadow_effect *effect);
 
 /* The newest place: 0/0 before the first entry. */

@@ -7,12 +7,12 @@
 #include "tests/sim/rules/shadow.h"
 
 struct made {
-    struct kv_command command;
+    struct kv_record command;
     uint8_t value[OP_VALUE_MIN];
 };
 
-static struct kv_command *make(struct made *made, enum kv_command_type type, const char *key,
-                               uint64_t op)
+static struct kv_record *make(struct made *made, enum kv_record_type type, const char *key,
+                              uint64_t op)
 {
     *made = (struct made){
         .command = { .type = type, .key = (const uint8_t *)key, .key_size = (uint16_t)strlen(key) }
@@ -29,7 +29,7 @@ static struct shadow_effect set(struct shadow *shadow, const char *key, uint64_t
 {
     struct made made;
     struct shadow_effect effect;
-    make(&made, KV_SET, key, op)->ttl_ms = ttl;
+    make(&made, KV_RECORD_SET, key, op)->ttl_ms = ttl;
     shadow_apply(shadow, &made.command, &effect);
     return effect;
 }
@@ -39,7 +39,7 @@ static struct shadow_effect cas(struct shadow *shadow, const char *key, uint64_t
 {
     struct made made;
     struct shadow_effect effect;
-    make(&made, KV_CAS, key, op)->compare = compare;
+    make(&made, KV_RECORD_CAS, key, op)->compare = compare;
     shadow_apply(shadow, &made.command, &effect);
     return effect;
 }
@@ -48,7 +48,7 @@ static struct shadow_effect del(struct shadow *shadow, const char *key)
 {
     struct made made;
     struct shadow_effect effect;
-    shadow_apply(shadow, make(&made, KV_DELETE, key, 0), &effect);
+    shadow_apply(shadow, make(&made, KV_RECORD_DELETE, key, 0), &effect);
     return effect;
 }
 
@@ -170,9 +170,9 @@ START_TEST(versions_are_found_by_their_place)
     set(shadow, "a", 1, 50); /* 1.1 */
     shadow_begin(shadow, 150);
     shadow_begin_parts(shadow); /* 2.1 */
-    shadow_apply_part(shadow, make(&made, KV_SET, "a", 2), &effect);
-    shadow_apply_part(shadow, make(&made, KV_DELETE, "a", 0), &effect);
-    shadow_apply_part(shadow, make(&made, KV_SET, "a", 3), &effect);
+    shadow_apply_part(shadow, make(&made, KV_RECORD_SET, "a", 2), &effect);
+    shadow_apply_part(shadow, make(&made, KV_RECORD_DELETE, "a", 0), &effect);
+    shadow_apply_part(shadow, make(&made, KV_RECORD_SET, "a", 3), &effect);
     ck_assert_uint_eq(shadow_version_at(shadow, key, 1, (struct shadow_place){ 1, 0 }, &until), 0);
     ck_assert(at_is(until, 1, 1));
     ck_assert_uint_eq(shadow_version_at(shadow, key, 1, until, &until), 1);

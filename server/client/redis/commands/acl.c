@@ -108,7 +108,7 @@ static const char *add_words(const struct command_input *input, struct command_s
         if (why != NULL)
             return explain_word(scratch, ARGUMENT(i), why);
         if (word.size > 0)
-            call_add_copy(scratch, &word);
+            op_add_copy(scratch, &word);
     }
     return NULL;
 }
@@ -139,19 +139,19 @@ MAKER(make_acl)
                           : "ERR wrong number of arguments for 'acl|setuser' command";
     if (input->count > KV_USER_WORDS_MAX + 2)
         return "ERR at most 255 rules, or 256 users, at once";
-    call_begin(input, scratch, is_deleted ? KV_CALL_DELETE_USERS : KV_CALL_SET_USER);
-    scratch->call.database = 0;
+    op_begin(input, scratch, is_deleted ? KV_OP_ACL_DELUSER : KV_OP_ACL_SETUSER);
+    scratch->op.database = 0;
     if (is_deleted && input->level >= ENTRY_LEVEL_0_3)
-        scratch->call.options = KV_KEEP_DEFAULT;
+        scratch->op.options = KV_KEEP_DEFAULT;
     for (uint32_t i = 2; i < (is_deleted ? input->count : 3) && error == NULL; i++) {
         error = check_name(ARGUMENT(i), is_deleted);
-        call_add_copy(scratch, ARGUMENT(i));
+        op_add_copy(scratch, ARGUMENT(i));
     }
     if (error == NULL && !is_deleted)
         error = add_words(input, scratch);
     if (error == NULL && scratch->size > KV_USER_RIGHTS_MAX)
         error = "ERR at most 16384 bytes of rules or users at once";
-    return error != NULL ? error : call_make(scratch, request);
+    return error != NULL ? error : op_make(scratch, request);
 }
 
 /* -- Users ------------------------------------------------------------------------------------- */

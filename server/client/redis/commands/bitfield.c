@@ -76,8 +76,8 @@ MAKER(make_bitfield)
     struct kv_field field = { .overflow = KV_FIELD_WRAP };
     const char *error = NULL;
 
-    call_begin(input, scratch, KV_CALL_GET_FIELDS);
-    call_add(scratch, ARGUMENT(1));
+    op_begin(input, scratch, KV_OP_BITFIELD_RO);
+    op_add(scratch, ARGUMENT(1));
     for (uint32_t i = 2; command_has(input, i) && error == NULL;) {
         if (argument_is(ARGUMENT(i), "overflow") && i + 1 < input->count) {
             error = parse_overflow(ARGUMENT(i + 1), &field.overflow);
@@ -87,16 +87,16 @@ MAKER(make_bitfield)
         uint8_t bytes[KV_FIELD_SIZE];
         error = parse_field(input, &i, &field);
         kv_field_encode(&field, bytes);
-        call_add_copy(scratch, &(struct kv_argument){ bytes, sizeof bytes });
+        op_add_copy(scratch, &(struct kv_argument){ bytes, sizeof bytes });
         if (field.action != KV_FIELD_GET)
-            scratch->call.opcode = KV_CALL_CHANGE_FIELDS;
+            scratch->op.opcode = KV_OP_BITFIELD;
     }
-    if (scratch->call.opcode == KV_CALL_CHANGE_FIELDS && input->level >= ENTRY_LEVEL_DATABASES)
-        scratch->call.options = KV_IN_PARTS; /* older nodes know neither */
+    if (scratch->op.opcode == KV_OP_BITFIELD && input->level >= ENTRY_LEVEL_DATABASES)
+        scratch->op.options = KV_IN_PARTS; /* older nodes know neither */
     if (error == NULL)
-        error = call_make(scratch, request);
-    bool may_change = command->opcode == KV_CALL_CHANGE_FIELDS;
-    return error == NULL && !may_change && scratch->call.opcode == KV_CALL_CHANGE_FIELDS
+        error = op_make(scratch, request);
+    bool may_change = command->opcode == KV_OP_BITFIELD;
+    return error == NULL && !may_change && scratch->op.opcode == KV_OP_BITFIELD
                ? "ERR BITFIELD_RO only supports the GET subcommand"
                : error;
 }

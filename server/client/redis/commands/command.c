@@ -152,7 +152,7 @@ static const char *find_counted(uint32_t at, const struct command_input *asked, 
 static const char *find_streams(const struct command *command, const struct command_input *asked,
                                 struct keys *keys)
 {
-    uint32_t at = command->opcode == KV_CALL_XREADGROUP ? 4 : 1;
+    uint32_t at = command->opcode == KV_OP_XREADGROUP ? 4 : 1;
 
     while (at < asked->count && !argument_is(&asked->arguments[at], "streams"))
         at++;

@@ -153,10 +153,10 @@ enum step session_echo(struct client *client, const struct command_input *input)
 static void make_saying(const struct command_input *input, struct command_scratch *scratch,
                         const struct kv_argument *bytes, uint16_t option, struct request *request)
 {
-    call_begin(input, scratch, KV_CALL_SAY);
-    call_add(scratch, bytes);
-    scratch->call.options = option;
-    (void)call_make(scratch, request);
+    op_begin(input, scratch, KV_OP_LITERAL);
+    op_add(scratch, bytes);
+    scratch->op.options = option;
+    (void)op_make(scratch, request);
 }
 
 void session_make_error(const struct command_input *input, struct command_scratch *scratch,

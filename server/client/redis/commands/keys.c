@@ -14,21 +14,21 @@ MAKER(make_decrby)
 
     if (error != NULL)
         return error;
-    if (scratch->call.numbers[0] == INT64_MIN)
+    if (scratch->op.numbers[0] == INT64_MIN)
         return "ERR decrement would overflow";
-    scratch->call.numbers[0] *= -1;
-    return call_make(scratch, request);
+    scratch->op.numbers[0] *= -1;
+    return op_make(scratch, request);
 }
 
 /* Without options it is GET. */
 MAKER(make_getex)
 {
-    static const struct command get = { .opcode = KV_CALL_GET, .flags = COMMAND_PLAIN };
+    static const struct command get = { .opcode = KV_OP_GET, .flags = COMMAND_PLAIN };
 
     if (input->count == 2)
         return command_make(&get, input, scratch, request);
     const char *error = words_read(command, input, scratch);
-    return error != NULL ? error : call_make(scratch, request);
+    return error != NULL ? error : op_make(scratch, request);
 }
 
 /* In the call, the time is the first number, as in all calls. */
@@ -36,7 +36,7 @@ MAKER(make_freeze)
 {
     const char *error = words_read(command, input, scratch);
 
-    error = error != NULL ? error : call_make(scratch, request);
+    error = error != NULL ? error : op_make(scratch, request);
     request->freezes = true;
     return error;
 }
@@ -44,11 +44,11 @@ MAKER(make_freeze)
 MAKER(make_cas)
 {
     const char *error = words_read(command, input, scratch);
-    int64_t *numbers = scratch->call.numbers, version = numbers[0];
+    int64_t *numbers = scratch->op.numbers, version = numbers[0];
 
     numbers[0] = numbers[1];
     numbers[1] = version;
-    return error != NULL ? error : call_make(scratch, request);
+    return error != NULL ? error : op_make(scratch, request);
 }
 
 /* Redis has special errors for these options. */
@@ -83,14 +83,14 @@ MAKER(make_expire)
 
     if (error == NULL)
         error = words_read(command, input, scratch);
-    return error != NULL ? error : call_make(scratch, request);
+    return error != NULL ? error : op_make(scratch, request);
 }
 
 MAKER(make_copy)
 {
-    struct kv_call *call = &scratch->call;
+    struct kv_op *op = &scratch->op;
     const char *error = words_read(command, input, scratch);
-    int64_t to = (call->options & WORD(0)) != 0 ? call->numbers[0] : input->database;
+    int64_t to = (op->options & WORD(0)) != 0 ? op->numbers[0] : input->database;
 
     if (error == NULL)
         error = command_check_database(input, to);
@@ -99,14 +99,14 @@ MAKER(make_copy)
     if (to == input->database && ARGUMENT(1)->size == ARGUMENT(2)->size &&
         memcmp(ARGUMENT(1)->bytes, ARGUMENT(2)->bytes, ARGUMENT(1)->size) == 0)
         return "ERR source and destination objects are the same";
-    bool replaces = (call->options & WORD(1)) != 0;
-    call->options = replaces ? 0 : (uint16_t)KV_IF_ABSENT;
-    call->numbers[0] = 0;
+    bool replaces = (op->options & WORD(1)) != 0;
+    op->options = replaces ? 0 : (uint16_t)KV_IF_ABSENT;
+    op->numbers[0] = 0;
     if (to != input->database) {
-        call->options |= KV_TO_GIVEN;
-        call->numbers[0] = to;
+        op->options |= KV_TO_GIVEN;
+        op->numbers[0] = to;
     }
-    return call_make(scratch, request);
+    return op_make(scratch, request);
 }
 
 /* The call names the key twice: it could be another one there. */
@@ -115,13 +115,13 @@ MAKER(make_move)
     const char *error = words_read(command, input, scratch);
 
     if (error == NULL)
-        error = command_check_database(input, scratch->call.numbers[0]);
+        error = command_check_database(input, scratch->op.numbers[0]);
     if (error != NULL)
         return error;
-    if (scratch->call.numbers[0] == input->database)
+    if (scratch->op.numbers[0] == input->database)
         return "ERR source and destination objects are the same";
-    call_add(scratch, ARGUMENT(1));
-    return call_make(scratch, request);
+    op_add(scratch, ARGUMENT(1));
+    return op_make(scratch, request);
 }
 
 MAKER(make_swap)
@@ -134,8 +134,8 @@ MAKER(make_swap)
         return "ERR invalid second DB index";
     const char *error = words_read(command, input, scratch);
     for (int i = 0; i < 2 && error == NULL; i++)
-        error = command_check_database(input, scratch->call.numbers[i]);
-    return error != NULL ? error : call_make(scratch, request);
+        error = command_check_database(input, scratch->op.numbers[i]);
+    return error != NULL ? error : op_make(scratch, request);
 }
 
 /* Where there is one database, older nodes must understand the call. */
@@ -143,9 +143,9 @@ MAKER(make_flushall)
 {
     const char *error = words_read(command, input, scratch);
 
-    scratch->call.database = 0;
-    scratch->call.numbers[0] = input->level >= ENTRY_LEVEL_DATABASES;
-    return error != NULL ? error : call_make(scratch, request);
+    scratch->op.database = 0;
+    scratch->op.numbers[0] = input->level >= ENTRY_LEVEL_DATABASES;
+    return error != NULL ? error : op_make(scratch, request);
 }
 
 MAKER(make_publish)
@@ -154,82 +154,82 @@ MAKER(make_publish)
 
     if (error == NULL && ARGUMENT(1)->size > KV_CHANNEL_SIZE_MAX)
         error = command_channel_too_long;
-    return error != NULL ? error : call_make(scratch, request);
+    return error != NULL ? error : op_make(scratch, request);
 }
 
 MAKER(make_lcs)
 {
-    struct kv_call *call = &scratch->call;
+    struct kv_op *op = &scratch->op;
     const char *error = words_read(command, input, scratch);
 
     if (error != NULL)
         return error;
-    bool is_length = (call->options & WORD(0)) != 0, is_index = (call->options & WORD(1)) != 0;
-    bool with_sizes = (call->options & WORD(3)) != 0;
+    bool is_length = (op->options & WORD(0)) != 0, is_index = (op->options & WORD(1)) != 0;
+    bool with_sizes = (op->options & WORD(3)) != 0;
     if (is_length && is_index)
         return "ERR If you want both the length and indexes, please just use IDX.";
-    call->options = 0;
-    call->numbers[0] = is_index && call->numbers[0] > 0 ? call->numbers[0] : 0;
-    call->numbers[1] = is_length    ? KV_COMMON_SIZE
-                       : !is_index  ? KV_COMMON_BYTES
-                       : with_sizes ? KV_COMMON_MATCHES_AND_SIZES
-                                    : KV_COMMON_MATCHES;
-    return call_make(scratch, request);
+    op->options = 0;
+    op->numbers[0] = is_index && op->numbers[0] > 0 ? op->numbers[0] : 0;
+    op->numbers[1] = is_length    ? KV_COMMON_SIZE
+                     : !is_index  ? KV_COMMON_BYTES
+                     : with_sizes ? KV_COMMON_MATCHES_AND_SIZES
+                                  : KV_COMMON_MATCHES;
+    return op_make(scratch, request);
 }
 
 MAKER(make_bitop)
 {
-    struct kv_call *call = &scratch->call;
+    struct kv_op *op = &scratch->op;
     const char *error = words_read(command, input, scratch);
 
     if (error != NULL)
         return error;
-    while (call->options > WORD(call->numbers[0])) /* in the order of kv_combination */
-        call->numbers[0]++;
-    call->options = 0;
-    return call->numbers[0] == KV_COMBINE_NOT && call->count != 2
+    while (op->options > WORD(op->numbers[0])) /* in the order of kv_combination */
+        op->numbers[0]++;
+    op->options = 0;
+    return op->numbers[0] == KV_COMBINE_NOT && op->count != 2
                ? "ERR BITOP NOT must be called with a single source key."
-               : call_make(scratch, request);
+               : op_make(scratch, request);
 }
 
 /* With values, the answer has twice as many parts. */
 MAKER(make_hrandfield)
 {
-    const struct kv_call *call = &scratch->call;
+    const struct kv_op *op = &scratch->op;
     const char *error = words_read(command, input, scratch);
 
     if (error != NULL)
         return error;
-    if ((call->options & KV_WITH_VALUES) != 0 &&
-        (call->numbers[1] > INT64_MAX / 2 || call->numbers[1] < -INT64_MAX / 2))
+    if ((op->options & KV_WITH_VALUES) != 0 &&
+        (op->numbers[1] > INT64_MAX / 2 || op->numbers[1] < -INT64_MAX / 2))
         return "ERR value is out of range";
-    return call_make(scratch, request);
+    return op_make(scratch, request);
 }
 
 /* The call needs no number of keys: it has nothing but keys. */
 MAKER(make_sintercard)
 {
-    int64_t *numbers = scratch->call.numbers, keys;
+    int64_t *numbers = scratch->op.numbers, keys;
 
     if (input->count < 3)
         return command_error(command, scratch, command_wrong_count);
-    if (command->opcode == KV_CALL_SINTERCARD && argument_number(ARGUMENT(1), &keys) &&
+    if (command->opcode == KV_OP_SINTERCARD && argument_number(ARGUMENT(1), &keys) &&
         keys > input->count - 2)
         return "ERR Number of keys can't be greater than number of args";
     const char *error = words_read(command, input, scratch);
     numbers[0] = numbers[1];
     numbers[1] = 0;
-    return error != NULL ? error : call_make(scratch, request);
+    return error != NULL ? error : op_make(scratch, request);
 }
 
 /* The second number of the call says how many elements: the first may be a random one. */
 MAKER(make_pop)
 {
-    const bool is_of_one = command->opcode == KV_CALL_LPOP || command->opcode == KV_CALL_ZPOP;
+    const bool is_of_one = command->opcode == KV_OP_LPOP || command->opcode == KV_OP_ZPOP;
     const uint32_t waits = (command->flags & COMMAND_BLOCKING) != 0; /* one argument more */
-    int64_t *numbers = scratch->call.numbers;
+    int64_t *numbers = scratch->op.numbers;
 
-    if (command->opcode == KV_CALL_ZPOP && input->count > 3)
+    if (command->opcode == KV_OP_ZPOP && input->count > 3)
         return command_syntax_error;
     if (is_of_one ? input->count > 3 : input->count < 4 + waits)
         return command_error(command, scratch, command_wrong_count);
@@ -240,27 +240,27 @@ MAKER(make_pop)
         error = command_syntax_error;
     if (is_of_one)
         numbers[1] = numbers[0];
-    else if ((scratch->call.options & KV_TO_GIVEN) == 0)
+    else if ((scratch->op.options & KV_TO_GIVEN) == 0)
         numbers[1] = 1;
-    scratch->call.options |= is_of_one ? 0 : KV_TO_GIVEN;
+    scratch->op.options |= is_of_one ? 0 : KV_TO_GIVEN;
     numbers[0] = 0;
-    return error != NULL ? error : call_make(scratch, request);
+    return error != NULL ? error : op_make(scratch, request);
 }
 
 /* LREM and LPOS. For LREM, the smallest number means the same as the next one. */
 MAKER(make_from_end)
 {
     const char *error = words_read(command, input, scratch);
-    int64_t *number = &scratch->call.numbers[0];
+    int64_t *number = &scratch->op.numbers[0];
 
-    if (error == NULL && command->opcode == KV_CALL_LPOS && *number == 0)
+    if (error == NULL && command->opcode == KV_OP_LPOS && *number == 0)
         error = "ERR RANK can't be zero: use 1 to start from the first match, 2 from the second "
                 "... or use negative to start from the end of the list";
-    else if (error == NULL && command->opcode == KV_CALL_LPOS && *number == INT64_MIN)
+    else if (error == NULL && command->opcode == KV_OP_LPOS && *number == INT64_MIN)
         error = "ERR value is out of range, value must between -9223372036854775807 and "
                 "9223372036854775807";
     *number += *number == INT64_MIN;
-    return error != NULL ? error : call_make(scratch, request);
+    return error != NULL ? error : op_make(scratch, request);
 }
 
 /* OBJECT ENCODING | REFCOUNT key. The other subcommands need the time of the last use, which is not
@@ -274,9 +274,9 @@ MAKER(make_object)
     if (input->count != 3)
         return is_count ? "ERR wrong number of arguments for 'object|refcount' command"
                         : "ERR wrong number of arguments for 'object|encoding' command";
-    call_begin(input, scratch, is_count ? KV_CALL_EXISTS : (enum kv_opcode)command->opcode);
-    call_add(scratch, ARGUMENT(2));
-    return call_make(scratch, request);
+    op_begin(input, scratch, is_count ? KV_OP_EXISTS : (enum kv_opcode)command->opcode);
+    op_add(scratch, ARGUMENT(2));
+    return op_make(scratch, request);
 }
 
 /* MEMORY USAGE key [SAMPLES n] */
@@ -292,7 +292,7 @@ MAKER(make_memory)
         return command_syntax_error;
     if (input->count == 5 && !argument_number(ARGUMENT(4), &samples))
         return command_no_number;
-    call_begin(input, scratch, (enum kv_opcode)command->opcode);
-    call_add(scratch, ARGUMENT(2));
-    return call_make(scratch, request);
+    op_begin(input, scratch, (enum kv_opcode)command->opcode);
+    op_add(scratch, ARGUMENT(2));
+    return op_make(scratch, request);
 }

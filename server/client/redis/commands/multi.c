@@ -79,8 +79,7 @@ static const char *make_room(struct client *client, const struct session_list *l
 {
     const struct session *session = client->session;
 
-    if (KV_CALL_HEADER_SIZE + session->watched.size + session->queued.size + more >
-        KV_CALL_SIZE_MAX)
+    if (KV_OP_HEADER_SIZE + session->watched.size + session->queued.size + more > KV_OP_SIZE_MAX)
         return command_too_large;
     return clients_make_room(client->clients, client, growth_of(list, more)) ? NULL : no_memory;
 }
@@ -89,7 +88,7 @@ static const char *make_room(struct client *client, const struct session_list *l
 void session_queue(struct client *client, const struct request *request)
 {
     struct session *session = client->session;
-    const size_t size = kv_call_size(&request->call);
+    const size_t size = kv_op_size(&request->op);
     const char *error =
         session->is_aborted ? NULL : make_room(client, &session->queued, kv_argument_size(size));
 
@@ -98,8 +97,8 @@ void session_queue(struct client *client, const struct request *request)
     if (session->is_aborted)
         clear(session, &session->queued);
     else
-        encode_inner_call(&request->call, add_room(session, &session->queued, size),
-                          &client->clients->owner.steps);
+        encode_inner_op(&request->op, add_room(session, &session->queued, size),
+                        &client->clients->owner.steps);
     if (error != NULL)
         session_say_error(client, error);
     else
@@ -144,9 +143,9 @@ void session_queue_own(struct client *client, const struct command_input *input)
     struct command_scratch *scratch = &client->clients->memory_for_sessions.scratch;
     struct request request = { 0 };
 
-    call_begin(input, scratch, KV_CALL_SAY);
+    op_begin(input, scratch, KV_OP_LITERAL);
     for (uint32_t i = 0; command_has(input, i); i++)
-        call_add_copy(scratch, &input->arguments[i]);
+        op_add_copy(scratch, &input->arguments[i]);
     if (session->own.size + scratch->size > OWN_BYTES_MAX) {
         session->is_aborted = true;
         session_say_error(
@@ -155,20 +154,20 @@ void session_queue_own(struct client *client, const struct command_input *input)
         return;
     }
     add(session, &session->own, scratch->bytes, scratch->size);
-    call_begin(input, scratch, KV_CALL_SAY);
-    call_add(scratch, &own_place);
-    scratch->call.options = KV_AS_WORD;
-    (void)call_make(scratch, &request);
+    op_begin(input, scratch, KV_OP_LITERAL);
+    op_add(scratch, &own_place);
+    scratch->op.options = KV_AS_WORD;
+    (void)op_make(scratch, &request);
     session_queue(client, &request);
 }
 
 static bool is_for_its_place(const struct kv_argument *encoded)
 {
-    const struct kv_call list = { .arguments = encoded->bytes, .arguments_size = encoded->size };
+    const struct kv_op list = { .arguments = encoded->bytes, .arguments_size = encoded->size };
     struct kv_argument name;
     size_t offset = 0;
 
-    return kv_call_next(&list, &offset, &name) &&
+    return kv_op_next(&list, &offset, &name) &&
            (argument_is(&name, "client") || argument_is(&name, "select"));
 }
 
@@ -191,13 +190,13 @@ static void answer_own(struct client *client, const struct command_input *input)
 static void run_own(struct client *client, struct command_input input,
                     const struct kv_argument *encoded, struct buffer *said)
 {
-    const struct kv_call list = { .arguments = encoded->bytes, .arguments_size = encoded->size };
+    const struct kv_op list = { .arguments = encoded->bytes, .arguments_size = encoded->size };
     struct kv_argument *arguments = calloc(encoded->size / kv_argument_size(0), sizeof *arguments);
     size_t offset = 0;
 
     if (arguments == NULL)
         abort();
-    for (input.count = 0; kv_call_next(&list, &offset, &arguments[input.count]); input.count++)
+    for (input.count = 0; kv_op_next(&list, &offset, &arguments[input.count]); input.count++)
         ;
     input.arguments = arguments;
     const struct command_input *exec = client->session->input;
@@ -214,14 +213,14 @@ static void run_own(struct client *client, struct command_input input,
 static void run_all_own(struct client *client, const struct command_input *exec)
 {
     struct session *session = client->session;
-    const struct kv_call list = { .arguments = session->own.bytes,
-                                  .arguments_size = session->own.size };
+    const struct kv_op list = { .arguments = session->own.bytes,
+                                .arguments_size = session->own.size };
     struct kv_argument encoded;
     size_t offset = 0;
 
     if (session->said.count > 0)
         return;
-    while (kv_call_next(&list, &offset, &encoded)) {
+    while (kv_op_next(&list, &offset, &encoded)) {
         struct buffer said = { 0 };
         if (!is_for_its_place(&encoded))
             run_own(client, *exec, &encoded, &said);
@@ -236,15 +235,15 @@ bool session_says_own(struct client *client, const struct kv_answer *answer)
 
     if (answer->type != KV_ANSWER_WORD)
         return false;
-    const struct kv_call own = { .arguments = session->own.bytes,
-                                 .arguments_size = session->own.size };
-    const struct kv_call all_said = { .arguments = session->said.bytes,
-                                      .arguments_size = session->said.size };
+    const struct kv_op own = { .arguments = session->own.bytes,
+                               .arguments_size = session->own.size };
+    const struct kv_op all_said = { .arguments = session->said.bytes,
+                                    .arguments_size = session->said.size };
     struct kv_argument encoded, said;
 
     if (answer->size != own_place.size || *answer->bytes != *own_place.bytes ||
-        !kv_call_next(&own, &session->own_offset, &encoded) ||
-        !kv_call_next(&all_said, &session->said_offset, &said))
+        !kv_op_next(&own, &session->own_offset, &encoded) ||
+        !kv_op_next(&all_said, &session->said_offset, &said))
         return false;
     if (is_for_its_place(&encoded)) {
         struct buffer now = { 0 };
@@ -287,21 +286,20 @@ enum step session_exec(struct client *client, const struct command_input *input)
         return STEP_DONE;
     }
     run_all_own(client, input);
-    call_begin(input, scratch, KV_CALL_TOGETHER);
-    scratch->call.database = 0; /* each of them names its own */
-    scratch->call.numbers[0] = session->watched.count / 2;
+    op_begin(input, scratch, KV_OP_MULTI);
+    scratch->op.database = 0; /* each of them names its own */
+    scratch->op.numbers[0] = session->watched.count / 2;
     if (session->watched.count > 0) {
-        call_add_encoded(scratch, session->watched.bytes, session->watched.size,
-                         session->watched.count);
-        call_add_encoded(scratch, session->queued.bytes, session->queued.size,
-                         session->queued.count);
+        op_add_encoded(scratch, session->watched.bytes, session->watched.size,
+                       session->watched.count);
+        op_add_encoded(scratch, session->queued.bytes, session->queued.size, session->queued.count);
     } else { /* no copy is needed */
-        scratch->call.arguments = session->queued.bytes;
-        scratch->call.arguments_size = session->queued.size;
-        scratch->call.count = session->queued.count;
+        scratch->op.arguments = session->queued.bytes;
+        scratch->op.arguments_size = session->queued.size;
+        scratch->op.count = session->queued.count;
     }
-    const char *error = session->has_script ? call_make_script(scratch, REQUEST_SCRIPT, &request)
-                                            : call_make(scratch, &request);
+    const char *error = session->has_script ? op_make_script(scratch, REQUEST_SCRIPT, &request)
+                                            : op_make(scratch, &request);
     if (error != NULL) {
         session_end_multi(session);
         session_say_error(client, error);
@@ -368,12 +366,12 @@ enum step session_watch(struct client *client, const struct command_input *input
     if (error != NULL)
         return refuse_watch(client, error);
     session->on_told = NULL;
-    call_begin(input, scratch, KV_CALL_VERSION);
-    call_add_all(input, scratch, 1);
-    error = call_make(scratch, &request);
+    op_begin(input, scratch, KV_OP_WATCH);
+    op_add_all(input, scratch, 1);
+    error = op_make(scratch, &request);
     if (error != NULL)
         return refuse_watch(client, error);
-    error = rights_check_call(client->rights, session->last, scratch, &request);
+    error = rights_check_op(client->rights, session->last, scratch, &request);
     if (error != NULL) {
         session_note_denied(client, "key", &scratch->denied, NULL);
         return refuse_watch(client, error);
@@ -391,14 +389,14 @@ bool session_hears(struct session *session, const struct kv_answer *answer)
         session->asked.count = 0;
         return false;
     }
-    const struct kv_call keys = {
+    const struct kv_op keys = {
         .count = session->asked.count,
         .arguments = session->asked.bytes,
         .arguments_size = session->asked.size,
     };
     struct kv_argument key;
     if (session->on_told != NULL || answer->type != KV_ANSWER_NUMBER ||
-        !kv_call_next(&keys, &session->asked_offset, &key))
+        !kv_op_next(&keys, &session->asked_offset, &key))
         return true;
     uint8_t version[KV_WATCHED_SIZE_MAX];
     uint32_t size = kv_watched_encode(session->database, (uint64_t)answer->number, version);

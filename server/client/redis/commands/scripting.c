@@ -15,12 +15,12 @@ MAKER(make_eval)
         return "ERR Number of keys can't be negative";
     if (keys > input->count - 3)
         return "ERR Number of keys can't be greater than number of args";
-    call_begin(input, scratch, (enum kv_opcode)command->opcode);
-    scratch->call.options = command->options;
-    scratch->call.numbers[0] = keys;
-    call_add(scratch, ARGUMENT(1));
-    call_add_all(input, scratch, 3);
-    return call_make_script(scratch, REQUEST_SCRIPT, request);
+    op_begin(input, scratch, (enum kv_opcode)command->opcode);
+    scratch->op.options = command->options;
+    scratch->op.numbers[0] = keys;
+    op_add(scratch, ARGUMENT(1));
+    op_add_all(input, scratch, 3);
+    return op_make_script(scratch, REQUEST_SCRIPT, request);
 }
 
 /* SCRIPT LOAD source | EXISTS hash… | FLUSH [SYNC | ASYNC] | KILL */
@@ -49,8 +49,8 @@ MAKER(make_script)
     if (!is_right)
         return opcode == SCRIPT_FLUSH ? "ERR SCRIPT FLUSH only support SYNC|ASYNC option"
                                       : command_error(command, scratch, command_wrong_count);
-    call_begin(input, scratch, (enum kv_opcode)opcode);
-    call_add_all(input, scratch, 2);
-    return call_make_script(scratch, opcode == SCRIPT_KILL ? REQUEST_SCRIPT : REQUEST_SCRIPTS,
-                            request);
+    op_begin(input, scratch, (enum kv_opcode)opcode);
+    op_add_all(input, scratch, 2);
+    return op_make_script(scratch, opcode == SCRIPT_KILL ? REQUEST_SCRIPT : REQUEST_SCRIPTS,
+                          request);
 }

@@ -56,13 +56,13 @@ static const char *read_trimming(const struct command_input *input, uint32_t *at
 static const char *read_options(const struct command_input *input, uint32_t *at,
                                 struct command_scratch *scratch, struct trimming *trimming)
 {
-    const bool adds = scratch->call.opcode == KV_CALL_XADD;
+    const bool adds = scratch->op.opcode == KV_OP_XADD;
     const char *error = NULL;
 
     for (uint32_t last = 0; error == NULL && command_has(input, *at) && *at != last;) {
         last = *at;
         if (adds && argument_is(ARGUMENT(*at), "nomkstream")) {
-            scratch->call.options |= KV_IF_PRESENT;
+            scratch->op.options |= KV_IF_PRESENT;
             (*at)++;
         } else {
             error = read_trimming(input, at, trimming);
@@ -74,15 +74,15 @@ static const char *read_options(const struct command_input *input, uint32_t *at,
 /* Trimming costs the same however much is removed. So "~" only allows a LIMIT. */
 static const char *set_trimming(struct command_scratch *scratch, const struct trimming *trimming)
 {
-    struct kv_call *call = &scratch->call;
+    struct kv_op *op = &scratch->op;
 
     if (trimming->limit > 0 && !trimming->has_length && trimming->least == NULL)
         return "ERR syntax error, LIMIT cannot be used without specifying a trimming strategy";
     if (trimming->has_limit && !trimming->is_about)
         return "ERR syntax error, LIMIT cannot be used without the special ~ option";
-    call->options |= trimming->has_length ? KV_TO_GIVEN : 0;
-    call->numbers[0] = trimming->length;
-    call->numbers[1] = trimming->limit;
+    op->options |= trimming->has_length ? KV_TO_GIVEN : 0;
+    op->numbers[0] = trimming->length;
+    op->numbers[1] = trimming->limit;
     return NULL;
 }
 
@@ -113,7 +113,7 @@ static const char *add_new_id(struct command_scratch *scratch, const struct kv_a
         return id_error;
     bytes_store(bytes, sizeof bytes, id.ms);
     if (is_open)
-        call_add_copy(scratch, &(struct kv_argument){ bytes, sizeof bytes });
+        op_add_copy(scratch, &(struct kv_argument){ bytes, sizeof bytes });
     else
         id_add(scratch, &id);
     return NULL;
@@ -125,8 +125,8 @@ MAKER(make_xadd)
     uint32_t at = 2;
     struct id id;
 
-    call_begin(input, scratch, KV_CALL_XADD);
-    call_add_copy(scratch, ARGUMENT(1));
+    op_begin(input, scratch, KV_OP_XADD);
+    op_add_copy(scratch, ARGUMENT(1));
     const char *error = read_options(input, &at, scratch, &trimming);
     if (error == NULL && at < input->count)
         error = add_new_id(scratch, ARGUMENT(at));
@@ -140,8 +140,8 @@ MAKER(make_xadd)
         return "ERR The ID specified in XADD must be greater than 0-0";
     add_least(scratch, &trimming);
     for (at++; command_has(input, at); at++)
-        call_add_copy(scratch, ARGUMENT(at));
-    return call_make(scratch, request);
+        op_add_copy(scratch, ARGUMENT(at));
+    return op_make(scratch, request);
 }
 
 MAKER(make_xtrim)
@@ -149,8 +149,8 @@ MAKER(make_xtrim)
     struct trimming trimming = { .least = NULL };
     uint32_t at = 2;
 
-    call_begin(input, scratch, (enum kv_opcode)command->opcode);
-    call_add_copy(scratch, ARGUMENT(1));
+    op_begin(input, scratch, (enum kv_opcode)command->opcode);
+    op_add_copy(scratch, ARGUMENT(1));
     const char *error = read_options(input, &at, scratch, &trimming);
     if (error == NULL && at < input->count)
         error = command_syntax_error;
@@ -159,15 +159,15 @@ MAKER(make_xtrim)
     if (error == NULL && !trimming.has_length && trimming.least == NULL)
         error = "ERR syntax error, XTRIM must be called with a trimming strategy";
     add_least(scratch, &trimming);
-    return error != NULL ? error : call_make(scratch, request);
+    return error != NULL ? error : op_make(scratch, request);
 }
 
 MAKER(make_xdel)
 {
-    call_begin(input, scratch, (enum kv_opcode)command->opcode);
-    call_add_copy(scratch, ARGUMENT(1));
+    op_begin(input, scratch, (enum kv_opcode)command->opcode);
+    op_add_copy(scratch, ARGUMENT(1));
     const char *error = ids_add(input, scratch, 2, input->count);
-    return error != NULL ? error : call_make(scratch, request);
+    return error != NULL ? error : op_make(scratch, request);
 }
 
 /* XSETID key id [ENTRIESADDED number] [MAXDELETEDID id] */
@@ -195,16 +195,16 @@ MAKER(make_xsetid)
         return id_error;
     if (id.ms < deleted_id.ms || (id.ms == deleted_id.ms && id.seq < deleted_id.seq))
         return "ERR The ID specified in XSETID is smaller than the provided max_deleted_entry_id";
-    call_begin(input, scratch, (enum kv_opcode)command->opcode);
-    scratch->call.options = has_added ? KV_TO_GIVEN : 0;
-    scratch->call.numbers[0] = added;
-    call_add_copy(scratch, ARGUMENT(1));
+    op_begin(input, scratch, (enum kv_opcode)command->opcode);
+    scratch->op.options = has_added ? KV_TO_GIVEN : 0;
+    scratch->op.numbers[0] = added;
+    op_add_copy(scratch, ARGUMENT(1));
     id_add(scratch, &id);
     if (deleted_id.ms != 0 || deleted_id.seq != 0)
         id_add(scratch, &deleted_id);
     else
         id_add_none(scratch);
-    return call_make(scratch, request);
+    return op_make(scratch, request);
 }
 
 /* XREVRANGE names the end first. */
@@ -213,8 +213,8 @@ MAKER(make_xrange)
     const uint32_t first = command->options == KV_AT_RIGHT ? 3 : 2;
     int64_t count = -1;
 
-    call_begin(input, scratch, (enum kv_opcode)command->opcode);
-    call_add_copy(scratch, ARGUMENT(1));
+    op_begin(input, scratch, (enum kv_opcode)command->opcode);
+    op_add_copy(scratch, ARGUMENT(1));
     const char *error = id_add_bound(scratch, ARGUMENT(first), false);
     if (error == NULL)
         error = id_add_bound(scratch, ARGUMENT(5 - first), true);
@@ -224,9 +224,9 @@ MAKER(make_xrange)
         error = argument_number(ARGUMENT(at + 1), &count) ? NULL : command_no_number;
         count = count < 0 ? 0 : count;
     }
-    scratch->call.options = command->options;
-    scratch->call.numbers[0] = count;
-    return error != NULL ? error : call_make(scratch, request);
+    scratch->op.options = command->options;
+    scratch->op.numbers[0] = count;
+    return error != NULL ? error : op_make(scratch, request);
 }
 
 /* -- Reading several --------------------------------------------------------------------------- */
@@ -240,11 +240,11 @@ static const char *add_stream(const struct command_input *input, struct command_
 
     if (error != NULL)
         return error;
-    call_add_copy(scratch, key);
+    op_add_copy(scratch, key);
     if (argument_is(after, "$"))
         id_add_none(scratch);
     else if (argument_is(after, "+"))
-        call_add_copy(scratch, after);
+        op_add_copy(scratch, after);
     else if (argument_is(after, ">"))
         return "ERR The > ID can be specified only when calling XREADGROUP using the GROUP <group> "
                "<consumer> option.";
@@ -281,10 +281,10 @@ MAKER(make_xread)
     if ((input->count - at) % 2 != 0)
         return "ERR Unbalanced 'xread' list of streams: for each stream key an ID or '$' must be "
                "specified.";
-    call_begin(input, scratch, (enum kv_opcode)command->opcode);
+    op_begin(input, scratch, (enum kv_opcode)command->opcode);
     scratch->wait_ms = wait_ms;
-    scratch->call.numbers[0] = count > 0 ? count : 0;
+    scratch->op.numbers[0] = count > 0 ? count : 0;
     for (uint32_t i = at; i < at + streams && error == NULL; i++)
         error = add_stream(input, scratch, ARGUMENT(i), ARGUMENT(i + streams));
-    return error != NULL ? error : call_make(scratch, request);
+    return error != NULL ? error : op_make(scratch, request);
 }

@@ -17,10 +17,10 @@ static const char *add_names(const struct command_input *input, struct command_s
 {
     const char *error = command_check_key(input, scratch, ARGUMENT(at));
 
-    call_add_copy(scratch, ARGUMENT(at));
+    op_add_copy(scratch, ARGUMENT(at));
     for (uint32_t i = 1; i <= names && error == NULL; i++) {
         error = ARGUMENT(at + i)->size > KV_GROUP_NAME_MAX ? name_too_long : NULL;
-        call_add_copy(scratch, ARGUMENT(at + i));
+        op_add_copy(scratch, ARGUMENT(at + i));
     }
     return error;
 }
@@ -41,7 +41,7 @@ static const char *refuse(const struct command *command, const struct command_in
 
     snprintf(scratch->error, sizeof scratch->error, "ERR %s '%.*s'. Try %s HELP.", text,
              word->size > 128 ? 128 : (int)word->size, (const char *)word->bytes,
-             command->opcode == KV_CALL_XGROUP ? "XGROUP" : "XINFO");
+             command->opcode == KV_OP_XGROUP ? "XGROUP" : "XINFO");
     return scratch->error;
 }
 
@@ -74,12 +74,12 @@ static const struct {
 static const char *read_options(const struct command *command, const struct command_input *input,
                                 struct command_scratch *scratch)
 {
-    struct kv_call *call = &scratch->call;
+    struct kv_op *op = &scratch->op;
     int64_t read;
 
     for (uint32_t at = 5; command_has(input, at); at++) {
-        if (call->numbers[0] == KV_GROUP_CREATE && argument_is(ARGUMENT(at), "mkstream")) {
-            call->options |= KV_MAKE_STREAM;
+        if (op->numbers[0] == KV_GROUP_CREATE && argument_is(ARGUMENT(at), "mkstream")) {
+            op->options |= KV_MAKE_STREAM;
             continue;
         }
         if (!argument_is(ARGUMENT(at), "entriesread") || ++at == input->count)
@@ -88,7 +88,7 @@ static const char *read_options(const struct command *command, const struct comm
             return command_no_number;
         if (read < -1 || read == INT64_MAX)
             return "ERR value for ENTRIESREAD must be positive or -1";
-        call->numbers[1] = read + 1;
+        op->numbers[1] = read + 1;
     }
     return NULL;
 }
@@ -104,8 +104,8 @@ MAKER(make_xgroup)
         return refuse(command, input, scratch, unknown);
     if (!command_takes(actions[action].arity, input->count))
         return refuse_count(command, scratch, actions[action].name);
-    call_begin(input, scratch, (enum kv_opcode)command->opcode);
-    scratch->call.numbers[0] = action;
+    op_begin(input, scratch, (enum kv_opcode)command->opcode);
+    scratch->op.numbers[0] = action;
     const bool has_consumer = action >= KV_GROUP_CREATE_CONSUMER;
     const char *error = add_names(input, scratch, 2, has_consumer ? 2 : 1);
     if (error == NULL && action <= KV_GROUP_SET_ID)
@@ -120,7 +120,7 @@ MAKER(make_xgroup)
         return id_error;
     else if (!has_consumer)
         id_add(scratch, &id);
-    return call_make(scratch, request);
+    return op_make(scratch, request);
 }
 
 /* -- XREADGROUP, XACK -------------------------------------------------------------------------- */
@@ -193,9 +193,9 @@ MAKER(make_xreadgroup)
                "be specified.";
     if (reading.group == 0)
         return "ERR Missing GROUP option for XREADGROUP";
-    call_begin(input, scratch, (enum kv_opcode)command->opcode);
-    scratch->call.numbers[0] = reading.count;
-    scratch->call.options = reading.options;
+    op_begin(input, scratch, (enum kv_opcode)command->opcode);
+    scratch->op.numbers[0] = reading.count;
+    scratch->op.options = reading.options;
     for (uint32_t i = 0; i < streams && error == NULL; i++) {
         error = add_names(input, scratch, reading.streams + i, 0);
         if (error == NULL)
@@ -203,20 +203,20 @@ MAKER(make_xreadgroup)
         has_old = has_old || !argument_is(ARGUMENT(reading.streams + streams + i), ">");
         for (uint32_t n = 0; n < 2 && error == NULL; n++) {
             error = ARGUMENT(reading.group + n)->size > KV_GROUP_NAME_MAX ? name_too_long : NULL;
-            call_add_copy(scratch, ARGUMENT(reading.group + n));
+            op_add_copy(scratch, ARGUMENT(reading.group + n));
         }
     }
     scratch->wait_ms = has_old ? -1 : reading.wait_ms;
-    return error != NULL ? error : call_make(scratch, request);
+    return error != NULL ? error : op_make(scratch, request);
 }
 
 MAKER(make_xack)
 {
-    call_begin(input, scratch, (enum kv_opcode)command->opcode);
+    op_begin(input, scratch, (enum kv_opcode)command->opcode);
     const char *error = add_names(input, scratch, 1, 1);
     if (error == NULL)
         error = ids_add(input, scratch, 3, input->count);
-    return error != NULL ? error : call_make(scratch, request);
+    return error != NULL ? error : op_make(scratch, request);
 }
 
 /* -- XCLAIM, XAUTOCLAIM ------------------------------------------------------------------------ */
@@ -237,26 +237,26 @@ static const char *refuse_option(const struct kv_argument *option, struct comman
 static const char *read_claiming(const struct command_input *input, uint32_t at,
                                  struct command_scratch *scratch, struct claiming *claiming)
 {
-    struct kv_call *call = &scratch->call;
+    struct kv_op *op = &scratch->op;
     int64_t times;
 
     for (; command_has(input, at); at++) {
         const bool is_idle = argument_is(ARGUMENT(at), "idle");
         const bool has_value = at + 1 < input->count;
         if (argument_is(ARGUMENT(at), "force")) {
-            call->options |= KV_FORCE;
+            op->options |= KV_FORCE;
         } else if (argument_is(ARGUMENT(at), "justid")) {
-            call->options |= KV_ONLY_IDS;
+            op->options |= KV_ONLY_IDS;
         } else if (has_value && (is_idle || argument_is(ARGUMENT(at), "time"))) {
             if (!argument_number(ARGUMENT(++at), &claiming->time))
                 return is_idle ? "ERR Invalid IDLE option argument for XCLAIM"
                                : "ERR Invalid TIME option argument for XCLAIM";
-            call->options &= (uint16_t) ~(KV_AT_FROM_NOW | KV_AT_UNIX);
-            call->options |= is_idle ? KV_AT_FROM_NOW : KV_AT_UNIX;
+            op->options &= (uint16_t) ~(KV_AT_FROM_NOW | KV_AT_UNIX);
+            op->options |= is_idle ? KV_AT_FROM_NOW : KV_AT_UNIX;
         } else if (has_value && argument_is(ARGUMENT(at), "retrycount")) {
             if (!argument_number(ARGUMENT(++at), &times))
                 return "ERR Invalid RETRYCOUNT option argument for XCLAIM";
-            call->numbers[1] = times < 0 || times == INT64_MAX ? 0 : times + 1;
+            op->numbers[1] = times < 0 || times == INT64_MAX ? 0 : times + 1;
         } else if (has_value && argument_is(ARGUMENT(at), "lastid")) {
             if (!id_read(ARGUMENT(++at), 0, &claiming->read))
                 return id_error;
@@ -275,9 +275,9 @@ MAKER(make_xclaim)
     uint32_t end = 5;
     struct id id;
 
-    call_begin(input, scratch, (enum kv_opcode)command->opcode);
+    op_begin(input, scratch, (enum kv_opcode)command->opcode);
     const char *error = add_names(input, scratch, 1, 2);
-    if (error == NULL && read_count(ARGUMENT(4), &scratch->call.numbers[0]) != NULL)
+    if (error == NULL && read_count(ARGUMENT(4), &scratch->op.numbers[0]) != NULL)
         error = "ERR Invalid min-idle-time argument for XCLAIM";
     while (command_has(input, end) && id_read(ARGUMENT(end), 0, &id))
         end++;
@@ -288,17 +288,17 @@ MAKER(make_xclaim)
     bytes_store(bytes, 8, (uint64_t)claiming.time);
     bytes_store(bytes + 8, 8, claiming.read.ms);
     bytes_store(bytes + 16, 8, claiming.read.seq);
-    call_add_copy(scratch, &(struct kv_argument){ bytes, sizeof bytes });
+    op_add_copy(scratch, &(struct kv_argument){ bytes, sizeof bytes });
     error = ids_add(input, scratch, 5, end);
-    return error != NULL ? error : call_make(scratch, request);
+    return error != NULL ? error : op_make(scratch, request);
 }
 
 /* XAUTOCLAIM key group consumer min-idle-time start [COUNT count] [JUSTID] */
 MAKER(make_xautoclaim)
 {
-    int64_t *numbers = scratch->call.numbers;
+    int64_t *numbers = scratch->op.numbers;
 
-    call_begin(input, scratch, (enum kv_opcode)command->opcode);
+    op_begin(input, scratch, (enum kv_opcode)command->opcode);
     numbers[1] = 100;
     const char *error = add_names(input, scratch, 1, 2);
     if (error == NULL && read_count(ARGUMENT(4), &numbers[0]) != NULL)
@@ -307,14 +307,14 @@ MAKER(make_xautoclaim)
         error = id_add_bound(scratch, ARGUMENT(5), false);
     for (uint32_t at = 6; command_has(input, at) && error == NULL; at++) {
         if (argument_is(ARGUMENT(at), "justid"))
-            scratch->call.options = KV_ONLY_IDS;
+            scratch->op.options = KV_ONLY_IDS;
         else if (at + 1 == input->count || !argument_is(ARGUMENT(at), "count"))
             error = command_syntax_error;
         else if (!argument_number(ARGUMENT(++at), &numbers[1]) || numbers[1] < 1 ||
                  numbers[1] > INT64_MAX / 16)
             error = "ERR COUNT must be > 0";
     }
-    return error != NULL ? error : call_make(scratch, request);
+    return error != NULL ? error : op_make(scratch, request);
 }
 
 /* -- XPENDING, XINFO --------------------------------------------------------------------------- */
@@ -324,12 +324,12 @@ MAKER(make_xpending)
 {
     const bool has_idle = input->count > 3 && argument_is(ARGUMENT(3), "idle");
     const uint32_t first = has_idle ? 5 : 3;
-    int64_t *numbers = scratch->call.numbers;
+    int64_t *numbers = scratch->op.numbers;
 
-    call_begin(input, scratch, (enum kv_opcode)command->opcode);
+    op_begin(input, scratch, (enum kv_opcode)command->opcode);
     const char *error = add_names(input, scratch, 1, 1);
     if (error != NULL || input->count == 3)
-        return error != NULL ? error : call_make(scratch, request);
+        return error != NULL ? error : op_make(scratch, request);
     if (input->count < first + 3 || input->count > first + 4)
         return command_syntax_error;
     if (has_idle)
@@ -343,15 +343,15 @@ MAKER(make_xpending)
     if (error == NULL && input->count == first + 4 && ARGUMENT(first + 3)->size > KV_GROUP_NAME_MAX)
         error = name_too_long;
     if (input->count == first + 4)
-        call_add_copy(scratch, ARGUMENT(first + 3));
-    return error != NULL ? error : call_make(scratch, request);
+        op_add_copy(scratch, ARGUMENT(first + 3));
+    return error != NULL ? error : op_make(scratch, request);
 }
 
 /* FULL [COUNT count]. Without a count, the first 10 of everything are told. */
 static const char *read_full(const struct command *command, const struct command_input *input,
                              struct command_scratch *scratch)
 {
-    int64_t *numbers = scratch->call.numbers;
+    int64_t *numbers = scratch->op.numbers;
 
     numbers[0] = KV_INFO_FULL;
     numbers[1] = 10;
@@ -382,11 +382,11 @@ MAKER(make_xinfo)
         return refuse(command, input, scratch, unknown);
     if (!command_takes(subcommands[i].arity, input->count))
         return refuse_count(command, scratch, subcommands[i].name);
-    call_begin(input, scratch, (enum kv_opcode)command->opcode);
-    scratch->call.numbers[0] = subcommands[i].about;
+    op_begin(input, scratch, (enum kv_opcode)command->opcode);
+    scratch->op.numbers[0] = subcommands[i].about;
     const char *error =
         add_names(input, scratch, 2, subcommands[i].about == KV_INFO_CONSUMERS ? 1 : 0);
     if (error == NULL && subcommands[i].about == KV_INFO_STREAM && input->count > 3)
         error = read_full(command, input, scratch);
-    return error != NULL ? error : call_make(scratch, request);
+    return error != NULL ? error : op_make(scratch, request);
 }

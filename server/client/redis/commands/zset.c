@@ -48,7 +48,7 @@ static bool add_score(struct command_scratch *scratch, const struct kv_argument 
     if (!read_score(argument, &score))
         return false;
     store_score(score, bytes);
-    call_add_copy(scratch, &(struct kv_argument){ bytes, sizeof bytes });
+    op_add_copy(scratch, &(struct kv_argument){ bytes, sizeof bytes });
     return true;
 }
 
@@ -83,15 +83,15 @@ MAKER(make_zadd)
         return "ERR GT, LT, and/or NX options at the same time are not compatible";
     if ((given & KV_ADD_SCORE) != 0 && input->count - at > 2)
         return "ERR INCR option supports a single increment-element pair";
-    call_begin(input, scratch, KV_CALL_ZADD);
-    scratch->call.options = given;
-    call_add_copy(scratch, ARGUMENT(1));
+    op_begin(input, scratch, KV_OP_ZADD);
+    scratch->op.options = given;
+    op_add_copy(scratch, ARGUMENT(1));
     for (; command_has(input, at); at += 2) {
         if (!add_score(scratch, ARGUMENT(at)))
             return "ERR value is not a valid float";
-        call_add_copy(scratch, ARGUMENT(at + 1));
+        op_add_copy(scratch, ARGUMENT(at + 1));
     }
-    return call_make(scratch, request);
+    return op_make(scratch, request);
 }
 
 /* -- Ranges ------------------------------------------------------------------------------------ */
@@ -109,7 +109,7 @@ static const char *add_score_bound(struct command_scratch *scratch,
         return "ERR min or max is not a float";
     store_score(score, bytes);
     bytes[8] = is_open;
-    call_add_copy(scratch, &(struct kv_argument){ bytes, sizeof bytes });
+    op_add_copy(scratch, &(struct kv_argument){ bytes, sizeof bytes });
     return NULL;
 }
 
@@ -120,7 +120,7 @@ static const char *add_name_bound(struct command_scratch *scratch,
 
     if (first != '[' && first != '(' && (argument->size != 1 || (first != '-' && first != '+')))
         return "ERR min or max not valid string range item";
-    call_add_copy(scratch, argument);
+    op_add_copy(scratch, argument);
     return NULL;
 }
 
@@ -129,8 +129,8 @@ static const char *add_name_bound(struct command_scratch *scratch,
 MAKER(make_range)
 {
     const char *error = words_read(command, input, scratch);
-    const struct kv_call read = scratch->call;
-    const uint32_t keys = command->opcode == KV_CALL_ZRANGESTORE ? 2 : 1;
+    const struct kv_op read = scratch->op;
+    const uint32_t keys = command->opcode == KV_OP_ZRANGESTORE ? 2 : 1;
     const bool is_by_rank = (read.options & (KV_BY_SCORE | KV_BY_NAME)) == 0;
     int64_t ranks[2] = { 0, 0 };
 
@@ -141,11 +141,11 @@ MAKER(make_range)
                "BYLEX";
     if ((read.options & KV_BY_NAME) != 0 && (read.options & KV_WITH_VALUES) != 0)
         return "ERR syntax error, WITHSCORES not supported in combination with BYLEX";
-    call_begin(input, scratch, read.opcode);
-    scratch->call.options = read.options;
-    memcpy(scratch->call.numbers, read.numbers, sizeof read.numbers);
+    op_begin(input, scratch, read.opcode);
+    scratch->op.options = read.options;
+    memcpy(scratch->op.numbers, read.numbers, sizeof read.numbers);
     for (uint32_t i = 0; i < keys; i++)
-        call_add_copy(scratch, ARGUMENT(1 + i));
+        op_add_copy(scratch, ARGUMENT(1 + i));
     for (uint32_t i = 0; i < 2 && error == NULL; i++) {
         const struct kv_argument *bound = ARGUMENT(1 + keys + i);
         if ((read.options & KV_BY_SCORE) != 0)
@@ -155,11 +155,11 @@ MAKER(make_range)
         else if (!argument_number(bound, &ranks[i]))
             error = command_no_number;
         else
-            call_add_copy(scratch, &(struct kv_argument){ bound->bytes, 0 });
+            op_add_copy(scratch, &(struct kv_argument){ bound->bytes, 0 });
     }
     if (is_by_rank)
-        memcpy(scratch->call.numbers, ranks, sizeof ranks);
-    return error != NULL ? error : call_make(scratch, request);
+        memcpy(scratch->op.numbers, ranks, sizeof ranks);
+    return error != NULL ? error : op_make(scratch, request);
 }
 
 /* -- Several sets ------------------------------------------------------------------------------ */
@@ -189,7 +189,7 @@ static const char *read_options(const struct command *command, const struct comm
             if (found->aggregate == 3)
                 return command_syntax_error;
             at += 2;
-        } else if (command->opcode == KV_CALL_ZCOMBINE && argument_is(ARGUMENT(at), "withscores")) {
+        } else if (command->opcode == KV_OP_ZCOMBINE && argument_is(ARGUMENT(at), "withscores")) {
             found->has_scores = true;
             at++;
         } else {
@@ -203,7 +203,7 @@ MAKER(make_zcombine)
 {
     static const struct kv_argument one = { (const uint8_t *)"1", 1 };
     static const struct kv_argument nothing = { (const uint8_t *)"", 0 };
-    const bool stores = command->opcode == KV_CALL_ZSTORE;
+    const bool stores = command->opcode == KV_OP_ZSTORE;
     const uint32_t first = stores ? 3 : 2;
     struct combination found = { NULL, false, KV_TAKE_SUM };
     int64_t keys;
@@ -218,21 +218,21 @@ MAKER(make_zcombine)
         read_options(command, input, first + (uint32_t)keys, (uint32_t)keys, &found);
     if (error != NULL)
         return error;
-    call_begin(input, scratch, (enum kv_opcode)command->opcode);
-    scratch->call.options = found.has_scores ? KV_WITH_VALUES : 0;
-    scratch->call.numbers[0] = command->numbers[0];
-    scratch->call.numbers[1] = found.aggregate;
+    op_begin(input, scratch, (enum kv_opcode)command->opcode);
+    scratch->op.options = found.has_scores ? KV_WITH_VALUES : 0;
+    scratch->op.numbers[0] = command->numbers[0];
+    scratch->op.numbers[1] = found.aggregate;
     if (stores) {
-        call_add_copy(scratch, ARGUMENT(1));
-        call_add_copy(scratch, &nothing);
+        op_add_copy(scratch, ARGUMENT(1));
+        op_add_copy(scratch, &nothing);
     }
     for (uint32_t i = 0; i < keys; i++) {
         error = command_check_key(input, scratch, ARGUMENT(first + i));
         if (error != NULL)
             return error;
-        call_add_copy(scratch, ARGUMENT(first + i));
+        op_add_copy(scratch, ARGUMENT(first + i));
         if (!add_score(scratch, found.weights != NULL ? &found.weights[i] : &one))
             return "ERR weight value is not a float";
     }
-    return call_make(scratch, request);
+    return op_make(scratch, request);
 }

@@ -98,7 +98,7 @@ static void deny(struct client *client, const char *error, const struct kv_argum
 static void end_subscribe(struct client *client)
 {
     struct session *session = client->session;
-    const struct kv_call names = {
+    const struct kv_op names = {
         .arguments = session->asked.bytes,
         .arguments_size = session->asked.size,
     };
@@ -113,7 +113,7 @@ static void end_subscribe(struct client *client)
         deny(client, error, &name);
         return;
     }
-    while (kv_call_next(&names, &offset, &name))
+    while (kv_op_next(&names, &offset, &name))
         if (rights_may_hear(client->rights, &name, session->subscribes_to == OF_PATTERNS))
             join(client, session->subscribes_to, &name);
         else
@@ -143,9 +143,9 @@ enum step session_subscribe(struct client *client, const struct command_input *i
     }
     client->session->on_told = end_subscribe;
     client->session->subscribes_to = kind_of(input);
-    call_begin(input, scratch, KV_CALL_SAY);
-    call_add(scratch, &(struct kv_argument){ (const uint8_t *)"", 0 });
-    (void)call_make(scratch, &request);
+    op_begin(input, scratch, KV_OP_LITERAL);
+    op_add(scratch, &(struct kv_argument){ (const uint8_t *)"", 0 });
+    (void)op_make(scratch, &request);
     request.is_for_this_node = true;
     return session_ask_about(client, input, &request);
 }

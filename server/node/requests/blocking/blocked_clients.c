@@ -14,10 +14,10 @@
 
 #define FOR_EVER_MS (UINT64_C(1) << 42) /* 139 years */
 #define WHY_SIZE_MAX 256                /* of the text of an error */
-#define NO_KEY (-2)                     /* an answer of KV_CALL_EXPIRY */
+#define NO_KEY (-2)                     /* an answer of KV_OP_TTL */
 /* A call that puts elements back takes no further one once it has this size. */
 #define PUT_BACK_BYTES 32768u
-_Static_assert(PUT_BACK_BYTES / 4 < KV_CALL_ARGUMENTS_MAX, "also of empty elements");
+_Static_assert(PUT_BACK_BYTES / 4 < KV_OP_ARGUMENTS_MAX, "also of empty elements");
 
 #define WAIT_OF(at, member) ((struct wait *)(void *)((char *)(at)-offsetof(struct wait, member)))
 
@@ -55,17 +55,17 @@ static uint64_t bytes_of(uint64_t size, uint32_t keys)
 }
 
 /* How many keys a call may name. */
-static uint32_t keys_of(const struct kv_call *call)
+static uint32_t keys_of(const struct kv_op *op)
 {
-    return call->opcode == KV_CALL_XREAD        ? call->count / 2
-           : call->opcode == KV_CALL_XREADGROUP ? call->count / 4
-                                                : call->count;
+    return op->opcode == KV_OP_XREAD        ? op->count / 2
+           : op->opcode == KV_OP_XREADGROUP ? op->count / 4
+                                            : op->count;
 }
 
-static struct wait *add(struct node *node, const struct kv_call *call)
+static struct wait *add(struct node *node, const struct kv_op *op)
 {
     struct node_waits *waits = &node->waits;
-    const uint32_t size = (uint32_t)kv_call_size(call), place = find_place(waits);
+    const uint32_t size = (uint32_t)kv_op_size(op), place = find_place(waits);
     struct wait *wait = malloc(sizeof *wait + size);
 
     if (wait == NULL)
@@ -73,10 +73,10 @@ static struct wait *add(struct node *node, const struct kv_call *call)
     *wait = (struct wait){
         .number = ++waits->last_number << WAIT_PLACE_BITS | place,
         .began_ns = node->now_ns,
-        .keys = keys_of(call),
+        .keys = keys_of(op),
         .size = size,
     };
-    kv_call_encode(call, wait->call);
+    kv_op_encode(op, wait->op);
     waits->places[place] = wait;
     waits->count++;
     waits->bytes += bytes_of(size, wait->keys);
@@ -219,9 +219,9 @@ uint64_t node_wait_due_ns(const struct node *node, const struct request *request
     return is_for_ever ? 0 : node->now_ns + request->wait_ms * NODE_NS_PER_MS;
 }
 
-static const char *why_not(struct node *node, const struct kv_call *call, enum reply_error *error)
+static const char *why_not(struct node *node, const struct kv_op *op, enum reply_error *error)
 {
-    const uint32_t keys = keys_of(call);
+    const uint32_t keys = keys_of(op);
 
     *error = REPLY_UNAVAILABLE;
     const char *why = node->phase == NODE_RUNNING ? node_lacks_leader(node) : stopping;
@@ -231,7 +231,7 @@ static const char *why_not(struct node *node, const struct kv_call *call, enum r
     if (keys > WAIT_KEYS_MAX)
         return "a client waits for at most 1024 keys";
     *error = REPLY_BUSY;
-    return node->waits.bytes + bytes_of(kv_call_size(call), keys) > WAITS_BYTES_MAX
+    return node->waits.bytes + bytes_of(kv_op_size(op), keys) > WAITS_BYTES_MAX
                ? "clients of this node already wait for 64 MiB of keys"
                : NULL;
 }
@@ -239,26 +239,26 @@ static const char *why_not(struct node *node, const struct kv_call *call, enum r
 enum client_verdict node_take_wait(struct node *node, struct client *client,
                                    const struct request *request)
 {
-    const struct kv_call *call = &request->call;
+    const struct kv_op *op = &request->op;
     enum reply_error error;
 
     if (client_outstanding(client) != 0)
         return CLIENT_LATER;
-    const char *why = why_not(node, call, &error);
+    const char *why = why_not(node, op, &error);
     if (why != NULL)
         return node_refuse(client, request, error, why,
                            error == REPLY_UNAVAILABLE ? &node->counters.unavailable
                                                       : &node->counters.busy);
-    if (!kv_call_changes(call))
+    if (!kv_op_is_write(op))
         return node_take_reader(node, client, request);
-    node_begin_wait(node, client, call, request->noreply, node_wait_due_ns(node, request));
+    node_begin_wait(node, client, op, request->noreply, node_wait_due_ns(node, request));
     return CLIENT_ALONE;
 }
 
-struct wait *node_begin_wait(struct node *node, struct client *client, const struct kv_call *call,
+struct wait *node_begin_wait(struct node *node, struct client *client, const struct kv_op *op,
                              bool noreply, uint64_t due_ns)
 {
-    struct wait *wait = add(node, call);
+    struct wait *wait = add(node, op);
 
     wait->client = client;
     wait->noreply = noreply;
@@ -499,7 +499,7 @@ static bool tell_call(struct node *node, struct wait *wait)
             .waited_ns = node->now_ns - wait->began_ns,
             .kind = size < left ? PEER_WAIT_PART : PEER_WAIT,
             .size = size,
-            .bytes = wait->call + wait->sent,
+            .bytes = wait->op + wait->sent,
         };
         wait->sent += size;
         node_send_wait(node, waits->leader, &message);
@@ -668,7 +668,7 @@ static void read_taken(const struct buffer *answer, bool is_sorted, struct taken
 
 /* What was taken last must return first, so the call goes before all that the leader has not begun to
  * hear. */
-static void add_first(struct node *node, const struct kv_call *call)
+static void add_first(struct node *node, const struct kv_op *op)
 {
     struct list_link *first = node->waits.untold.next;
 
@@ -676,7 +676,7 @@ static void add_first(struct node *node, const struct kv_call *call)
         WAIT_OF(first, in_list)->sent > 0)
         first = first->next;
     const bool is_last = first == &node->waits.untold;
-    struct wait *wait = add(node, call);
+    struct wait *wait = add(node, op);
     if (is_last)
         return;
     list_remove(&wait->in_list);
@@ -692,18 +692,18 @@ static void add_argument(struct buffer *arguments, const struct kv_argument *arg
 
 /* Puts back the arguments from `begin` to before `end`. The elements return to the same end of the
  * list, the last one first. Members that are there by now keep their scores. */
-static void put_part_back(struct node *node, const struct kv_call *popped,
-                          const struct taken *taken, uint32_t begin, uint32_t end)
+static void put_part_back(struct node *node, const struct kv_op *popped, const struct taken *taken,
+                          uint32_t begin, uint32_t end)
 {
-    const bool is_sorted = popped->opcode == KV_CALL_ZMPOP;
+    const bool is_sorted = popped->opcode == KV_OP_ZMPOP;
     const int64_t expires_unix_ms = node->waits.expires_unix_ms;
     struct buffer arguments = { 0 };
 
     add_argument(&arguments, &taken->arguments[0]);
     for (uint32_t i = 0; i < end - begin; i++)
         add_argument(&arguments, &taken->arguments[is_sorted ? begin + i : end - 1 - i]);
-    const struct kv_call call = {
-        .opcode = is_sorted ? KV_CALL_ZADD : KV_CALL_LPUSH,
+    const struct kv_op op = {
+        .opcode = is_sorted ? KV_OP_ZADD : KV_OP_LPUSH,
         .options = (is_sorted ? KV_IF_ABSENT : popped->options & KV_AT_RIGHT) |
                    (expires_unix_ms > 0 ? KV_AT_UNIX : 0),
         .value_max = KV_VALUE_SIZE_MAX,
@@ -713,17 +713,17 @@ static void put_part_back(struct node *node, const struct kv_call *popped,
         .arguments = buffer_front(&arguments),
         .arguments_size = arguments.size,
     };
-    add_first(node, &call);
+    add_first(node, &op);
     buffer_release(&arguments);
 }
 
-static void put_back(struct node *node, const struct kv_command *command)
+static void put_back(struct node *node, const struct kv_record *record)
 {
-    const struct kv_call popped = kv_command_call(command);
-    const bool is_sorted = popped.opcode == KV_CALL_ZMPOP;
+    const struct kv_op popped = kv_record_op(record);
+    const bool is_sorted = popped.opcode == KV_OP_ZMPOP;
     struct taken taken = { 0 };
 
-    if (popped.opcode != KV_CALL_LMPOP && !is_sorted)
+    if (popped.opcode != KV_OP_LMPOP && !is_sorted)
         return;
     read_taken(&node->waits.answer, is_sorted, &taken);
     for (uint32_t begin = 1, end = 1; begin < taken.count; begin = end) {
@@ -739,11 +739,11 @@ static void put_back(struct node *node, const struct kv_command *command)
 }
 
 /* A call for a wait of this node was applied. Its answer begins with `first`; see struct hearing. */
-static void take_answer(struct node *node, const struct kv_command *command,
+static void take_answer(struct node *node, const struct kv_record *record,
                         const struct kv_answer *first)
 {
     const bool is_error = first->type == KV_ANSWER_ERROR;
-    struct wait *wait = find(&node->waits, command->sequence);
+    struct wait *wait = find(&node->waits, record->sequence);
 
     if (wait != NULL && wait->client != NULL) {
         answer(wait, is_error ? first : NULL, NULL);
@@ -751,7 +751,7 @@ static void take_answer(struct node *node, const struct kv_command *command,
         if (is_error)
             note_loss(node, "its key has a value of another type by now");
     } else if (!is_error) {
-        put_back(node, command);
+        put_back(node, record);
     }
     if (wait != NULL)
         drop(node, wait);
@@ -770,21 +770,21 @@ static void keep_number(void *context, const struct kv_answer *answer)
 }
 
 /* Of the key that the call takes from: the first one that exists. */
-static int64_t expiry_of(const struct node *node, const struct kv_command *command)
+static int64_t expiry_of(const struct node *node, const struct kv_record *record)
 {
-    const struct kv_call taking = kv_command_call(command);
+    const struct kv_op taking = kv_record_op(record);
     int64_t expires_unix_ms = NO_KEY;
     const struct kv_listener listener = { .tell = keep_number, .context = &expires_unix_ms };
     struct kv_argument key;
     size_t offset = 0;
 
-    if (taking.opcode != KV_CALL_LMPOP && taking.opcode != KV_CALL_ZMPOP)
+    if (taking.opcode != KV_OP_LMPOP && taking.opcode != KV_OP_ZMPOP)
         return NO_KEY;
-    while (expires_unix_ms == NO_KEY && kv_call_next(&taking, &offset, &key)) {
-        struct kv_call expiry = { .opcode = KV_CALL_EXPIRY,
-                                  .options = KV_AT_UNIX,
-                                  .database = taking.database };
-        kv_call_add(&expiry, key.bytes, key.size);
+    while (expires_unix_ms == NO_KEY && kv_op_next(&taking, &offset, &key)) {
+        struct kv_op expiry = { .opcode = KV_OP_TTL,
+                                .options = KV_AT_UNIX,
+                                .database = taking.database };
+        kv_op_add(&expiry, key.bytes, key.size);
         kv_ask(node->kv, &expiry, 0, &listener);
     }
     return expires_unix_ms;
@@ -792,19 +792,19 @@ static int64_t expiry_of(const struct node *node, const struct kv_command *comma
 
 /* A wait does not mind if its key has got a value of another type. But if there is an element, and
  * BLMOVE cannot move it, that is an answer. */
-static bool is_wrong_source(const struct node *node, const struct kv_command *command)
+static bool is_wrong_source(const struct node *node, const struct kv_record *record)
 {
-    const struct kv_call move = kv_command_call(command);
-    struct kv_call length = { .opcode = KV_CALL_LLEN, .database = move.database };
+    const struct kv_op move = kv_record_op(record);
+    struct kv_op length = { .opcode = KV_OP_LLEN, .database = move.database };
     int64_t number = 0;
     const struct kv_listener listener = { .tell = keep_number, .context = &number };
     struct kv_argument from = { 0 };
     size_t offset = 0;
 
-    if (move.opcode != KV_CALL_LMOVE || (command->sequence & WAIT_MINDS_TYPE) != 0)
-        return (command->sequence & WAIT_MINDS_TYPE) == 0;
-    (void)kv_call_next(&move, &offset, &from);
-    kv_call_add(&length, from.bytes, from.size);
+    if (move.opcode != KV_OP_LMOVE || (record->sequence & WAIT_MINDS_TYPE) != 0)
+        return (record->sequence & WAIT_MINDS_TYPE) == 0;
+    (void)kv_op_next(&move, &offset, &from);
+    kv_op_add(&length, from.bytes, from.size);
     kv_ask(node->kv, &length, 0, &listener);
     return number == 0;
 }
@@ -835,35 +835,35 @@ static void pass_on(void *context, const struct kv_answer *piece)
         hearing->to.tell(hearing->to.context, piece);
 }
 
-bool node_apply_wait(struct node *node, const struct kv_command *command)
+bool node_apply_wait(struct node *node, const struct kv_record *record)
 {
     struct node_waits *waits = &node->waits;
 
-    if (!command->has_identity)
+    if (!record->has_identity)
         return false;
-    struct waiter *waiter = node_wanted_find(node, command);
-    const bool is_ours = command->client == waits->home && waits->home != 0;
+    struct waiter *waiter = node_wanted_find(node, record);
+    const bool is_ours = record->client == waits->home && waits->home != 0;
     if (waiter == NULL)
-        node_wanted_forgotten(node, command);
+        node_wanted_forgotten(node, record);
     if (waiter == NULL && !is_ours)
         return false;
-    const struct wait *wait = is_ours ? find(waits, command->sequence) : NULL;
+    const struct wait *wait = is_ours ? find(waits, record->sequence) : NULL;
     struct hearing hearing = { .has_begun = false };
     if (is_ours && (wait == NULL || wait->client == NULL)) {
-        waits->expires_unix_ms = expiry_of(node, command);
+        waits->expires_unix_ms = expiry_of(node, record);
         hearing.to = (struct kv_listener){ .tell = keep_piece, .context = &waits->answer };
     } else if (is_ours && !wait->noreply) {
         hearing.to = client_listener(wait->client);
     }
-    kv_apply(node->kv, command, &(struct kv_listener){ .tell = pass_on, .context = &hearing });
+    kv_apply(node->kv, record, &(struct kv_listener){ .tell = pass_on, .context = &hearing });
     const struct kv_answer *first = &hearing.first;
     const bool is_nothing =
         is_null(first) || (first->type == KV_ANSWER_ERROR && first->error == KV_WRONG_TYPE &&
-                           is_wrong_source(node, command));
+                           is_wrong_source(node, record));
     if (waiter != NULL)
         node_wanted_applied(node, waiter, !is_nothing);
     if (is_ours && !is_nothing)
-        take_answer(node, command, first);
+        take_answer(node, record, first);
     buffer_take(&waits->answer, waits->answer.size);
     buffer_let_go(&waits->answer);
     return true;

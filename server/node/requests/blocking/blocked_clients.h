@@ -77,7 +77,7 @@ struct wait {
     bool noreply;
     uint32_t keys;
     uint32_t size, sent; /* bytes of the call */
-    uint8_t call[];
+    uint8_t op[];
 };
 
 enum node_waits_state {
@@ -115,7 +115,7 @@ enum client_verdict node_take_wait(struct node *node, struct client *client,
                                    const struct request *request);
 /* For xread.c. When the time of a request is up; 0: never. */
 uint64_t node_wait_due_ns(const struct node *node, const struct request *request);
-struct wait *node_begin_wait(struct node *node, struct client *client, const struct kv_call *call,
+struct wait *node_begin_wait(struct node *node, struct client *client, const struct kv_op *op,
                              bool noreply, uint64_t due_ns);
 /* Its client was told the answer. */
 void node_complete_wait(struct node *node, struct wait *wait);
@@ -123,7 +123,7 @@ void node_complete_wait(struct node *node, struct wait *wait);
 void node_on_unblock(void *context, struct client *client, enum client_unblock why);
 /* If the command was logged for a wait of this node, or by this leader for one of any node, applies it
  * and returns true. */
-bool node_apply_wait(struct node *node, const struct kv_command *command);
+bool node_apply_wait(struct node *node, const struct kv_record *record);
 void node_on_wait(void *context, uint32_t from, const struct peer_wait *message);
 /* Sends a message, also to this node itself. */
 void node_send_wait(struct node *node, uint32_t to, const struct peer_wait *message);

@@ -33,7 +33,7 @@ struct waiter {
     bool goes_back;  /* to its node, which is passed over */
     const char *no_space; /* why it is refused; NULL: it is not */
     uint32_t want_count, size;
-    uint8_t *call;
+    uint8_t *op;
     struct want wants[];
 };
 
@@ -52,10 +52,10 @@ void node_wanted_init(struct node_wanted *wanted)
 /* What a call takes or gives. */
 static enum awaited_kind kind_of(enum kv_opcode opcode)
 {
-    return opcode == KV_CALL_XREADGROUP                        ? AWAITED_GROUP
-           : opcode == KV_CALL_XADD                            ? AWAITED_GROUPS
-           : opcode == KV_CALL_ZMPOP || opcode == KV_CALL_ZADD ? AWAITED_SORTED_SET
-                                                               : AWAITED_LIST;
+    return opcode == KV_OP_XREADGROUP                      ? AWAITED_GROUP
+           : opcode == KV_OP_XADD                          ? AWAITED_GROUPS
+           : opcode == KV_OP_ZMPOP || opcode == KV_OP_ZADD ? AWAITED_SORTED_SET
+                                                           : AWAITED_LIST;
 }
 
 void node_wanted_changed(struct node *node, struct awaited_key *key)
@@ -76,20 +76,20 @@ static void keep_number(void *context, const struct kv_answer *answer)
 static int64_t count_there(const struct node *node, const struct awaited_key *key)
 {
     static const enum kv_opcode counts[] = {
-        [AWAITED_LIST] = KV_CALL_LLEN,
-        [AWAITED_SORTED_SET] = KV_CALL_ZCARD,
-        [AWAITED_GROUP] = KV_CALL_XINFO,
+        [AWAITED_LIST] = KV_OP_LLEN,
+        [AWAITED_SORTED_SET] = KV_OP_ZCARD,
+        [AWAITED_GROUP] = KV_OP_XINFO,
     };
-    struct kv_call call = { .opcode = counts[key->kind], .database = key->database };
+    struct kv_op op = { .opcode = counts[key->kind], .database = key->database };
     int64_t number = 0;
     const struct kv_listener listener = { .tell = keep_number, .context = &number };
 
-    kv_call_add(&call, key->bytes, key->size);
+    kv_op_add(&op, key->bytes, key->size);
     if (key->kind == AWAITED_GROUP) {
-        call.numbers[0] = KV_INFO_UNREAD;
-        kv_call_add(&call, key->bytes + key->size, key->group_size);
+        op.numbers[0] = KV_INFO_UNREAD;
+        kv_op_add(&op, key->bytes + key->size, key->group_size);
     }
-    kv_ask(node->kv, &call, log_clock_ms(&node->clock, node->now_ns), &listener);
+    kv_ask(node->kv, &op, log_clock_ms(&node->clock, node->now_ns), &listener);
     return number;
 }
 
@@ -169,13 +169,13 @@ static struct waiter *find(const struct wanted_home *home, uint64_t number)
     return waiter != NULL && waiter->number == (number & ~WAIT_MINDS_TYPE) ? waiter : NULL;
 }
 
-struct waiter *node_wanted_find(const struct node *node, const struct kv_command *command)
+struct waiter *node_wanted_find(const struct node *node, const struct kv_record *record)
 {
     const struct wanted_home *homes = node->wanted.homes;
 
     for (int i = 0; i < WANTED_HOMES_MAX && homes[i].identity != 0; i++)
-        if (homes[i].identity == command->client)
-            return find(&homes[i], command->sequence);
+        if (homes[i].identity == record->client)
+            return find(&homes[i], record->sequence);
     return NULL;
 }
 
@@ -183,32 +183,32 @@ struct waiter *node_wanted_find(const struct node *node, const struct kv_command
 #define GROUP_ARGUMENTS 4
 
 /* How many keys the call may take elements from. That of a wait that puts something back has none. */
-static uint32_t wants_of(const struct kv_call *call)
+static uint32_t wants_of(const struct kv_op *op)
 {
-    switch (call->opcode) {
-    case KV_CALL_LMOVE:
+    switch (op->opcode) {
+    case KV_OP_LMOVE:
         return 1;
-    case KV_CALL_LMPOP:
-    case KV_CALL_ZMPOP:
-        return call->count;
-    case KV_CALL_XREADGROUP:
-        return call->count / GROUP_ARGUMENTS;
+    case KV_OP_LMPOP:
+    case KV_OP_ZMPOP:
+        return op->count;
+    case KV_OP_XREADGROUP:
+        return op->count / GROUP_ARGUMENTS;
     default:
         return 0;
     }
 }
 
 /* Holds the next of these keys. */
-static struct awaited_key *hold_next(struct node *node, const struct kv_call *call, size_t *offset)
+static struct awaited_key *hold_next(struct node *node, const struct kv_op *op, size_t *offset)
 {
-    const enum awaited_kind kind = kind_of(call->opcode);
+    const enum awaited_kind kind = kind_of(op->opcode);
     struct kv_argument name, rest, group = { (const uint8_t *)"", 0 };
 
-    (void)kv_call_next(call, offset, &name);
+    (void)kv_op_next(op, offset, &name);
     if (kind == AWAITED_GROUP)
-        (void)(kv_call_next(call, offset, &rest) && kv_call_next(call, offset, &group) &&
-               kv_call_next(call, offset, &rest));
-    return awaited_hold(node, kind, call->database, &name, &group);
+        (void)(kv_op_next(op, offset, &rest) && kv_op_next(op, offset, &group) &&
+               kv_op_next(op, offset, &rest));
+    return awaited_hold(node, kind, op->database, &name, &group);
 }
 
 static void reserve_place(struct wanted_home *home, uint32_t place)
@@ -245,9 +245,9 @@ static uint64_t rank_of(struct node *node, struct wanted_home *home,
 }
 
 static void add(struct node *node, struct wanted_home *home, const struct peer_wait *message,
-                const struct kv_call *call)
+                const struct kv_op *op)
 {
-    const uint32_t count = wants_of(call), size = (uint32_t)kv_call_size(call);
+    const uint32_t count = wants_of(op), size = (uint32_t)kv_op_size(op);
     const uint64_t rank = rank_of(node, home, message);
     struct waiter *waiter = malloc(sizeof *waiter + count * sizeof *waiter->wants + size);
     size_t offset = 0;
@@ -257,15 +257,15 @@ static void add(struct node *node, struct wanted_home *home, const struct peer_w
     *waiter = (struct waiter){ .home = home,
                                .number = message->number,
                                .after = node->raft.commit_index,
-                               .moves = call->opcode == KV_CALL_LMOVE,
+                               .moves = op->opcode == KV_OP_LMOVE,
                                .want_count = count,
                                .size = size,
-                               .call = (uint8_t *)(waiter->wants + count) };
-    kv_call_encode(call, waiter->call);
+                               .op = (uint8_t *)(waiter->wants + count) };
+    kv_op_encode(op, waiter->op);
     for (uint32_t i = 0; i < count; i++) {
         waiter->wants[i] = (struct want){
             .in_key.rank = rank,
-            .key = hold_next(node, call, &offset),
+            .key = hold_next(node, op, &offset),
             .waiter = waiter,
         };
     }
@@ -285,7 +285,7 @@ static void forget_home(struct node *node, struct wanted_home *home)
         if (home->waiters[i] != NULL)
             free_waiter(node, home->waiters[i]);
     free(home->waiters);
-    buffer_release(&home->call);
+    buffer_release(&home->op);
     home->waiters = NULL;
     home->capacity = 0;
     home->newest = home->newest_rank = 0;
@@ -340,10 +340,10 @@ void node_forget_wanted(struct node *node)
 /* The bytes come from another node, so they may be anything. */
 static void take_call(struct node *node, struct wanted_home *home, const struct peer_wait *message)
 {
-    struct buffer *parts = &home->call;
+    struct buffer *parts = &home->op;
     const uint8_t *bytes = message->bytes;
     size_t size = message->size;
-    struct kv_call call;
+    struct kv_op op;
 
     if (home->call_of != message->number) /* that client has left before all was told */
         buffer_take(parts, parts->size);
@@ -359,9 +359,9 @@ static void take_call(struct node *node, struct wanted_home *home, const struct 
     }
     if (message->kind == PEER_WAIT_PART)
         return;
-    if (find(home, message->number) == NULL && kv_call_decode(bytes, size, &call) &&
-        kv_command_type_of(&call) == KV_CALL)
-        add(node, home, message, &call);
+    if (find(home, message->number) == NULL && kv_op_decode(bytes, size, &op) &&
+        kv_record_type_of(&op) == KV_RECORD_OP)
+        add(node, home, message, &op);
     buffer_take(parts, parts->size);
     buffer_let_go(parts);
 }
@@ -446,7 +446,7 @@ static void tell_ended(struct node *node)
 /* -- Serving ----------------------------------------------------------------------------------- */
 
 /* Leaves the call nothing but the arguments for this key. */
-static void cut(struct kv_call *call, const struct waiter *waiter, const struct awaited_key *key)
+static void cut(struct kv_op *op, const struct waiter *waiter, const struct awaited_key *key)
 {
     struct kv_argument argument;
     size_t begin = 0, end = 0;
@@ -456,31 +456,31 @@ static void cut(struct kv_call *call, const struct waiter *waiter, const struct 
         i++;
     for (uint32_t n = 0; n < (i + 1) * GROUP_ARGUMENTS; n++) {
         begin = n == i * GROUP_ARGUMENTS ? end : begin;
-        (void)kv_call_next(call, &end, &argument);
+        (void)kv_op_next(op, &end, &argument);
     }
-    call->count = GROUP_ARGUMENTS;
-    call->arguments += begin;
-    call->arguments_size = end - begin;
+    op->count = GROUP_ARGUMENTS;
+    op->arguments += begin;
+    op->arguments_size = end - begin;
 }
 
 /* The call that takes elements from this key alone: others may have values of another type. NULL: from
  * any. */
-static struct kv_call call_for(const struct waiter *waiter, const struct awaited_key *key)
+static struct kv_op call_for(const struct waiter *waiter, const struct awaited_key *key)
 {
-    struct kv_call call;
+    struct kv_op op;
 
-    kv_call_read(waiter->call, waiter->size, &call);
-    if (key == NULL || call.opcode == KV_CALL_LMOVE)
-        return call;
+    kv_op_read(waiter->op, waiter->size, &op);
+    if (key == NULL || op.opcode == KV_OP_LMOVE)
+        return op;
     if (key->kind == AWAITED_GROUP) {
-        cut(&call, waiter, key);
-        return call;
+        cut(&op, waiter, key);
+        return op;
     }
-    call.count = 0;
-    call.arguments = NULL;
-    call.arguments_size = 0;
-    kv_call_add(&call, key->bytes, key->size);
-    return call;
+    op.count = 0;
+    op.arguments = NULL;
+    op.arguments_size = 0;
+    kv_op_add(&op, key->bytes, key->size);
+    return op;
 }
 
 /* Logs a call for the wait, or refuses the wait. `minds_type`: a value of another type is an answer.
@@ -488,15 +488,15 @@ static struct kv_call call_for(const struct waiter *waiter, const struct awaited
 static bool serve(struct node *node, struct waiter *waiter, const struct awaited_key *key,
                   bool minds_type)
 {
-    struct kv_call call = call_for(waiter, key);
+    struct kv_op op = call_for(waiter, key);
     const char *no_space;
 
-    node_ask_for_less(node, &call);
-    struct kv_command command = kv_command_of(&call);
-    command.has_identity = true;
-    command.client = waiter->home->identity;
-    command.sequence = waiter->number | (minds_type ? WAIT_MINDS_TYPE : 0);
-    const bool is_logged = node_log_own(node, &command, &no_space);
+    node_ask_for_less(node, &op);
+    struct kv_record record = kv_record_of(&op);
+    record.has_identity = true;
+    record.client = waiter->home->identity;
+    record.sequence = waiter->number | (minds_type ? WAIT_MINDS_TYPE : 0);
+    const bool is_logged = node_log_own(node, &record, &no_space);
     if (!is_logged && (no_space == NULL || waiter->want_count == 0))
         return false;
     waiter->is_taken = is_logged;
@@ -518,12 +518,12 @@ static bool may_serve_behind(const struct node *node, const struct awaited_key *
 /* How many elements the wait takes at most. */
 static int64_t most_of(const struct waiter *waiter)
 {
-    struct kv_call call;
+    struct kv_op op;
 
-    kv_call_read(waiter->call, waiter->size, &call);
-    if (call.opcode == KV_CALL_XREADGROUP)
-        return call.numbers[0] > 0 ? call.numbers[0] : INT64_MAX;
-    return (call.options & KV_TO_GIVEN) != 0 ? call.numbers[1] : 1;
+    kv_op_read(waiter->op, waiter->size, &op);
+    if (op.opcode == KV_OP_XREADGROUP)
+        return op.numbers[0] > 0 ? op.numbers[0] : INT64_MAX;
+    return (op.options & KV_TO_GIVEN) != 0 ? op.numbers[1] : 1;
 }
 
 static struct waiter *oldest_at(const struct awaited_key *key)
@@ -535,14 +535,14 @@ static struct waiter *oldest_at(const struct awaited_key *key)
 static struct awaited_key *fed_by(const struct node *node, const struct waiter *waiter)
 {
     struct kv_argument from, to;
-    struct kv_call call;
+    struct kv_op op;
     size_t offset = 0;
 
     if (!waiter->is_taken || !waiter->moves)
         return NULL;
-    kv_call_read(waiter->call, waiter->size, &call);
-    (void)(kv_call_next(&call, &offset, &from) && kv_call_next(&call, &offset, &to));
-    struct awaited_key *key = awaited_find(node, AWAITED_LIST, call.database, &to);
+    kv_op_read(waiter->op, waiter->size, &op);
+    (void)(kv_op_next(&op, &offset, &from) && kv_op_next(&op, &offset, &to));
+    struct awaited_key *key = awaited_find(node, AWAITED_LIST, op.database, &to);
     return key != NULL && may_serve_behind(node, key) ? key : NULL;
 }
 
@@ -567,16 +567,16 @@ static bool serve_oldest(struct node *node, struct awaited_key *key, int64_t cou
 
 /* What a call gives to a key, if it is one of the plain ones. Clients wait for lists and sorted sets
  * that do not exist. */
-static uint32_t count_given(const struct kv_call *call, uint32_t *key_place)
+static uint32_t count_given(const struct kv_op *op, uint32_t *key_place)
 {
-    *key_place = call->opcode == KV_CALL_LMOVE;
-    switch (call->opcode) {
-    case KV_CALL_LPUSH:
-        return (call->options & KV_IF_PRESENT) != 0 ? 0 : call->count - 1;
-    case KV_CALL_ZADD:
-        return (call->options & KV_IF_PRESENT) != 0 ? 0 : (call->count - 1) / 2;
-    case KV_CALL_LMOVE:
-    case KV_CALL_XADD:
+    *key_place = op->opcode == KV_OP_LMOVE;
+    switch (op->opcode) {
+    case KV_OP_LPUSH:
+        return (op->options & KV_IF_PRESENT) != 0 ? 0 : op->count - 1;
+    case KV_OP_ZADD:
+        return (op->options & KV_IF_PRESENT) != 0 ? 0 : (op->count - 1) / 2;
+    case KV_OP_LMOVE:
+    case KV_OP_XADD:
         return 1;
     default:
         return 0;
@@ -595,18 +595,18 @@ static bool serve_given(struct node *node, struct awaited_key *key, uint32_t cou
 }
 
 /* If the batch has no room, the key is looked at when the write is applied. */
-static void serve_behind(struct node *node, const struct kv_call *call, bool is_sure)
+static void serve_behind(struct node *node, const struct kv_op *op, bool is_sure)
 {
     struct kv_argument name;
     uint32_t place;
     size_t offset = 0;
 
-    const uint32_t count = count_given(call, &place);
+    const uint32_t count = count_given(op, &place);
     if (count == 0)
         return;
     for (uint32_t i = 0; i <= place; i++)
-        (void)kv_call_next(call, &offset, &name);
-    struct awaited_key *key = awaited_find(node, kind_of(call->opcode), call->database, &name);
+        (void)kv_op_next(op, &offset, &name);
+    struct awaited_key *key = awaited_find(node, kind_of(op->opcode), op->database, &name);
     if (key == NULL)
         return;
     if (key->kind != AWAITED_GROUPS) {
@@ -619,23 +619,23 @@ static void serve_behind(struct node *node, const struct kv_call *call, bool is_
 }
 
 /* A transaction or script may have many calls, behind its watched keys. */
-void node_serve_behind(struct node *node, const struct kv_call *call)
+void node_serve_behind(struct node *node, const struct kv_op *op)
 {
     struct kv_argument item;
-    struct kv_call one;
+    struct kv_op one;
     size_t offset = 0;
 
     if (!node_awaits_keys(node))
         return;
-    if (call->opcode != KV_CALL_TOGETHER) {
-        serve_behind(node, call, call->opcode != KV_CALL_LMOVE);
+    if (op->opcode != KV_OP_MULTI) {
+        serve_behind(node, op, op->opcode != KV_OP_LMOVE);
         return;
     }
-    const uint64_t watched = (uint64_t)call->numbers[0];
-    for (uint32_t i = 0; kv_call_next(call, &offset, &item); i++) {
+    const uint64_t watched = (uint64_t)op->numbers[0];
+    for (uint32_t i = 0; kv_op_next(op, &offset, &item); i++) {
         steps_add_bytes(&node->steps, item.size);
-        if (i >= 2 * watched && kv_call_decode(item.bytes, item.size, &one))
-            serve_behind(node, &one, watched == 0 && one.opcode != KV_CALL_LMOVE);
+        if (i >= 2 * watched && kv_op_decode(item.bytes, item.size, &one))
+            serve_behind(node, &one, watched == 0 && one.opcode != KV_OP_LMOVE);
     }
 }
 
@@ -826,16 +826,16 @@ void node_wanted_applied(struct node *node, struct waiter *waiter, bool has_take
     look_again(node, waiter);
 }
 
-void node_wanted_forgotten(struct node *node, const struct kv_command *command)
+void node_wanted_forgotten(struct node *node, const struct kv_record *record)
 {
     struct kv_argument name;
     size_t offset = 0;
 
-    if (command->type != KV_CALL || node->raft.role != RAFT_LEADER || !node_awaits_keys(node))
+    if (record->type != KV_RECORD_OP || node->raft.role != RAFT_LEADER || !node_awaits_keys(node))
         return;
-    const struct kv_call call = kv_command_call(command);
-    const uint32_t step = call.opcode == KV_CALL_XREADGROUP ? GROUP_ARGUMENTS : 1;
-    for (uint32_t i = 0; i < step * wants_of(&call) && kv_call_next(&call, &offset, &name); i++)
+    const struct kv_op op = kv_record_op(record);
+    const uint32_t step = op.opcode == KV_OP_XREADGROUP ? GROUP_ARGUMENTS : 1;
+    for (uint32_t i = 0; i < step * wants_of(&op) && kv_op_next(&op, &offset, &name); i++)
         if (i % step == 0)
-            node_key_changed(node, call.database, &name);
+            node_key_changed(node, op.database, &name);
 }

@@ -57,7 +57,7 @@ struct wanted_home {
     uint64_t identity;       /* 0: not used */
     struct waiter **waiters; /* by place: see WAIT_PLACE */
     uint32_t capacity;
-    struct buffer call;           /* the first parts of the next wait's, */
+    struct buffer op;             /* the first parts of the next wait's, */
     uint64_t call_of;             /* which has this number */
     uint64_t newest, newest_rank; /* the highest number of its waits so far, and that one's turn */
     enum wanted_state state;
@@ -85,7 +85,7 @@ void node_wanted_lost(struct node *node, uint32_t peer);
 void node_wanted_take(struct node *node, uint32_t from, const struct peer_wait *message);
 /* Call it after a command has joined the turn's batch, or the scripts' part of it. Adds the calls of those who wait for what it
  * brings. */
-void node_serve_behind(struct node *node, const struct kv_call *call);
+void node_serve_behind(struct node *node, const struct kv_op *op);
 /* Call it once a turn, before the batch is proposed. */
 void node_wanted_turn(struct node *node);
 uint64_t node_wanted_deadline_ns(const struct node *node); /* 0: none */
@@ -94,9 +94,9 @@ void node_wanted_dropped(struct node *node);
 /* For blocked_keys.c. */
 void node_wanted_changed(struct node *node, struct awaited_key *key);
 /* The wait for which this leader has logged the command; NULL: none. */
-struct waiter *node_wanted_find(const struct node *node, const struct kv_command *command);
+struct waiter *node_wanted_find(const struct node *node, const struct kv_record *record);
 /* Call it when that command is applied. `has_taken`: the wait is over. */
 void node_wanted_applied(struct node *node, struct waiter *waiter, bool has_taken);
 /* Call it when a command is applied for which node_wanted_find() has no wait. The leader may have
  * forgotten one, and others may wait for their turn behind it. */
-void node_wanted_forgotten(struct node *node, const struct kv_command *command);
+void node_wanted_forgotten(struct node *node, const struct kv_record *record);

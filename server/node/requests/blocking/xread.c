@@ -46,10 +46,10 @@ static void hear(void *context, const struct kv_answer *answer)
     }
 }
 
-void node_ask(struct node *node, const struct kv_call *call, uint64_t clock_ms,
+void node_ask(struct node *node, const struct kv_op *op, uint64_t clock_ms,
               const struct kv_listener *listener)
 {
-    kv_ask(node->kv, call, clock_ms, listener);
+    kv_ask(node->kv, op, clock_ms, listener);
 }
 
 /* -- Waiting ----------------------------------------------------------------------------------- */
@@ -60,19 +60,19 @@ enum client_verdict node_take_reader(struct node *node, struct client *client,
 {
     struct request read = *request;
 
-    read.type = REQUEST_CALL;
+    read.type = REQUEST_OP;
     read.is_for_this_node = true;
-    read.call.options |= KV_OR_IDS;
-    read.call.numbers[1] = (int64_t)node_wait_due_ns(node, request);
+    read.op.options |= KV_OR_IDS;
+    read.op.numbers[1] = (int64_t)node_wait_due_ns(node, request);
     const enum client_verdict verdict = node_on_request(node, client, &read);
     return verdict == CLIENT_PENDING ? CLIENT_ALONE : verdict;
 }
 
-static void begin(struct node *node, const struct pending_request *pending,
-                  const struct kv_call *call, const uint8_t *ids)
+static void begin(struct node *node, const struct pending_request *pending, const struct kv_op *op,
+                  const uint8_t *ids)
 {
     struct wait *wait =
-        node_begin_wait(node, pending->client, call, pending->noreply, (uint64_t)call->numbers[1]);
+        node_begin_wait(node, pending->client, op, pending->noreply, (uint64_t)op->numbers[1]);
     const struct kv_argument no_group = { (const uint8_t *)"", 0 };
     struct kv_argument name, id;
     size_t offset = 0;
@@ -83,9 +83,9 @@ static void begin(struct node *node, const struct pending_request *pending,
         abort();
     for (uint32_t i = 0; i < wait->keys; i++) {
         struct reader *reader = &wait->readers[i];
-        (void)(kv_call_next(call, &offset, &name) && kv_call_next(call, &offset, &id));
+        (void)(kv_op_next(op, &offset, &name) && kv_op_next(op, &offset, &id));
         reader->wait = wait;
-        const uint32_t database = kv_is_changes(&name) ? 0 : call->database;
+        const uint32_t database = kv_is_changes(&name) ? 0 : op->database;
         reader->key = awaited_hold(node, AWAITED_STREAM, database, &name, &no_group);
         memcpy(reader->after, ids + (size_t)i * ID_SIZE, ID_SIZE);
         list_append(&reader->key->readers, &reader->in_list);
@@ -95,17 +95,17 @@ static void begin(struct node *node, const struct pending_request *pending,
 }
 
 bool node_ask_or_wait(struct node *node, const struct pending_request *pending,
-                      const struct kv_call *call, uint64_t clock_ms)
+                      const struct kv_op *op, uint64_t clock_ms)
 {
     struct hearing hearing = { .is_again = false };
     const struct kv_listener listener = { .tell = hear, .context = &hearing };
 
     if (!pending->noreply)
         hearing.to = client_listener(pending->client);
-    node_ask(node, call, clock_ms, &listener);
+    node_ask(node, op, clock_ms, &listener);
     const bool waits = hearing.is_nothing && !client_is_gone(pending->client);
     if (waits)
-        begin(node, pending, call, buffer_front(&hearing.ids));
+        begin(node, pending, op, buffer_front(&hearing.ids));
     buffer_release(&hearing.ids);
     return !waits;
 }
@@ -132,18 +132,18 @@ static uint64_t read_again(struct node *node, const struct reader *reader)
     struct wait *wait = reader->wait;
     struct hearing hearing = { .is_again = true };
     const struct kv_listener listener = { .tell = hear, .context = &hearing };
-    struct kv_call call;
+    struct kv_op op;
 
     if (!wait->noreply)
         hearing.to = client_listener(wait->client);
-    kv_call_read(wait->call, wait->size, &call);
-    call.count = 0;
-    call.arguments = NULL;
-    call.arguments_size = 0;
-    kv_call_add(&call, reader->key->bytes, reader->key->size);
-    kv_call_add(&call, reader->after, ID_SIZE);
-    node_ask_for_less(node, &call);
-    node_ask(node, &call, log_clock_ms(&node->clock, node->now_ns), &listener);
+    kv_op_read(wait->op, wait->size, &op);
+    op.count = 0;
+    op.arguments = NULL;
+    op.arguments_size = 0;
+    kv_op_add(&op, reader->key->bytes, reader->key->size);
+    kv_op_add(&op, reader->after, ID_SIZE);
+    node_ask_for_less(node, &op);
+    node_ask(node, &op, log_clock_ms(&node->clock, node->now_ns), &listener);
     buffer_release(&hearing.ids);
     if (!hearing.is_nothing)
         node_complete_wait(node, wait);

@@ -22,15 +22,15 @@ struct wait;
 enum client_verdict node_take_reader(struct node *node, struct client *client,
                                      const struct request *request);
 /* Answers a read from the store of this node. */
-void node_ask(struct node *node, const struct kv_call *call, uint64_t clock_ms,
+void node_ask(struct node *node, const struct kv_op *op, uint64_t clock_ms,
               const struct kv_listener *listener);
 /* The same for the call that node_take_reader() has made. Returns false if the client waits from now
  * on, and is not to be completed. */
 bool node_ask_or_wait(struct node *node, const struct pending_request *pending,
-                      const struct kv_call *call, uint64_t clock_ms);
-static inline bool node_may_wait(const struct kv_call *call)
+                      const struct kv_op *op, uint64_t clock_ms);
+static inline bool node_may_wait(const struct kv_op *op)
 {
-    return call->opcode == KV_CALL_XREAD && (call->options & KV_OR_IDS) != 0;
+    return op->opcode == KV_OP_XREAD && (op->options & KV_OR_IDS) != 0;
 }
 void node_wake_readers(struct node *node, struct awaited_key *key);
 void node_drop_readers(struct node *node, struct wait *wait);

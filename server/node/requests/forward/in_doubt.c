@@ -63,7 +63,7 @@ static bool read_now(struct node *node, struct node_lane *lane)
     if (!node_has_rights(node, request.rights))
         node_tell_lost_rights(&listener);
     else if (request.type != REQUEST_SCRIPT)
-        kv_ask(node->kv, &request.call, stats.clock_ms, &listener);
+        kv_ask(node->kv, &request.op, stats.clock_ms, &listener);
     else if (!node_read_by_script(node, node_lane_at(lane, lane->seen)->client, &request,
                                   stats.clock_ms, &lane->kept))
         return false;
@@ -102,20 +102,20 @@ static void pass_over(struct node *node, struct node_lane *lane)
 
 /* The answer of a script is the last thing in its command, unless it is too long
  * (SCRIPT_LOGGED_BYTES_MAX). */
-static void keep_logged_answer(struct node_lane *lane, const struct kv_command *command)
+static void keep_logged_answer(struct node_lane *lane, const struct kv_record *record)
 {
-    const struct kv_call call = kv_command_call(command);
+    const struct kv_op op = kv_record_op(record);
     struct kv_argument item = { 0 };
     struct kv_argument said;
-    struct kv_call last;
+    struct kv_op last;
     size_t offset = 0;
 
-    while (kv_call_next(&call, &offset, &item))
+    while (kv_op_next(&op, &offset, &item))
         ;
     size_t before = lane->kept.size;
     offset = 0;
-    if (call.opcode != KV_CALL_TOGETHER || !kv_call_decode(item.bytes, item.size, &last) ||
-        last.opcode != KV_CALL_SAY || !kv_call_next(&last, &offset, &said)) {
+    if (op.opcode != KV_OP_MULTI || !kv_op_decode(item.bytes, item.size, &last) ||
+        last.opcode != KV_OP_LITERAL || !kv_op_next(&last, &offset, &said)) {
         node_lane_at(lane, lane->seen)->outcome = FORWARDED_MUTE;
         return;
     }
@@ -128,31 +128,31 @@ static void keep_logged_answer(struct node_lane *lane, const struct kv_command *
 /* A leader runs a transaction as a program if it may be too much work. Then the log has other calls than
  * the request, and the answer behind them. */
 static bool was_program(const struct node *node, const struct node_lane *lane,
-                        const struct kv_command *command)
+                        const struct kv_record *record)
 {
-    const struct kv_call call = kv_command_call(command);
+    const struct kv_op op = kv_record_op(record);
     struct request request;
 
-    if (call.opcode != KV_CALL_TOGETHER || lane != &node->forward.lanes[LANE_REQUESTS])
+    if (op.opcode != KV_OP_MULTI || lane != &node->forward.lanes[LANE_REQUESTS])
         return false;
     relay_read_request(buffer_front(&lane->requests) + lane->seen_bytes, &request);
-    return request.call.arguments_size != call.arguments_size ||
-           memcmp(request.call.arguments, call.arguments, call.arguments_size) != 0;
+    return request.op.arguments_size != op.arguments_size ||
+           memcmp(request.op.arguments, op.arguments, op.arguments_size) != 0;
 }
 
-static void apply_next(struct node *node, struct node_lane *lane, const struct kv_command *command)
+static void apply_next(struct node *node, struct node_lane *lane, const struct kv_record *record)
 {
     struct kv_listener listener;
     size_t before = begin_answer(lane, &listener);
 
     if (lane == &node->deposed.lanes[DEPOSED_SCRIPTS]) {
-        kv_apply(node->kv, command, NULL);
+        kv_apply(node->kv, record, NULL);
         keep_own_answer(lane);
-    } else if (lane == &node->forward.lanes[LANE_SCRIPTS] || was_program(node, lane, command)) {
-        kv_apply(node->kv, command, NULL);
-        keep_logged_answer(lane, command);
+    } else if (lane == &node->forward.lanes[LANE_SCRIPTS] || was_program(node, lane, record)) {
+        kv_apply(node->kv, record, NULL);
+        keep_logged_answer(lane, record);
     } else {
-        kv_apply(node->kv, command, &listener);
+        kv_apply(node->kv, record, &listener);
         end_answer(lane, before);
     }
     pass_seen(lane);
@@ -160,26 +160,25 @@ static void apply_next(struct node *node, struct node_lane *lane, const struct k
 
 /* Whether the command is of a program that has written nothing, and only moves the log clock. A leader
  * of release 0.2.0 gives it the request's identity, though it has no answer. */
-static bool only_moves_clock(const struct kv_command *command)
+static bool only_moves_clock(const struct kv_record *record)
 {
-    const struct kv_call call = kv_command_call(command);
+    const struct kv_op op = kv_record_op(record);
     struct kv_argument item;
-    struct kv_call only;
+    struct kv_op only;
     size_t offset = 0;
 
-    return call.opcode == KV_CALL_TOGETHER && call.count == 1 &&
-           kv_call_next(&call, &offset, &item) && kv_call_decode(item.bytes, item.size, &only) &&
-           only.opcode == KV_CALL_SAY;
+    return op.opcode == KV_OP_MULTI && op.count == 1 && kv_op_next(&op, &offset, &item) &&
+           kv_op_decode(item.bytes, item.size, &only) && only.opcode == KV_OP_LITERAL;
 }
 
 /* Finds the lane that has the command, and its number there. */
 static struct node_lane *find_forwarded(struct node *node, uint64_t term,
-                                        const struct kv_command *command, uint64_t *number)
+                                        const struct kv_record *record, uint64_t *number)
 {
     for (int i = 0; i < LANE_COUNT; i++) {
         struct node_lane *lane = &node->forward.lanes[i];
-        *number = lane->base + command->sequence;
-        if (lane->identity == command->client && lane->term == term)
+        *number = lane->base + record->sequence;
+        if (lane->identity == record->client && lane->term == term)
             return *number >= lane->seen && *number < lane->last ? lane : NULL; /* answered */
     }
     return NULL;
@@ -206,18 +205,17 @@ static struct node_lane *find_deposed(struct node *node, struct raft_pos pos, ui
 }
 
 bool node_apply_forwarded(struct node *node, struct raft_pos pos, uint32_t place,
-                          const struct kv_command *command)
+                          const struct kv_record *record)
 {
     uint64_t number;
-    struct node_lane *lane = command->has_identity
-                                 ? find_forwarded(node, pos.term, command, &number)
-                                 : find_deposed(node, pos, place, &number);
+    struct node_lane *lane = record->has_identity ? find_forwarded(node, pos.term, record, &number)
+                                                  : find_deposed(node, pos, place, &number);
 
-    if (lane == NULL || (command->has_identity && only_moves_clock(command)))
+    if (lane == NULL || (record->has_identity && only_moves_clock(record)))
         return false;
     while (lane->seen < number)
         pass_over(node, lane);
-    apply_next(node, lane, command);
+    apply_next(node, lane, record);
     return true;
 }
 

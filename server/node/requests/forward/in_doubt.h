@@ -51,7 +51,7 @@ struct node;
  * forwarded and not answered, or had taken as the leader (step_down.h): applies it, keeps the answer,
  * and returns true. */
 bool node_apply_forwarded(struct node *node, struct raft_pos pos, uint32_t place,
-                          const struct kv_command *command);
+                          const struct kv_record *record);
 /* Whether the lane has requests that may have been taken by a leader whose stream is closed. */
 bool node_lane_is_doubted(const struct node_lane *lane);
 /* Whether all requests that the log has not shown will never take effect. */

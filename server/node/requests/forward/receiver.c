@@ -142,14 +142,14 @@ uint32_t node_stream_from(const struct client *client)
     return stream->from;
 }
 
-void node_identify(const struct client *client, struct kv_command *command)
+void node_identify(const struct client *client, struct kv_record *record)
 {
     if (!client_is_stream(client))
         return;
     const struct node_stream *stream = client_stream_context(client);
-    command->has_identity = true;
-    command->client = stream->identity;
-    command->sequence = client_stream_taken(client);
+    record->has_identity = true;
+    record->client = stream->identity;
+    record->sequence = client_stream_taken(client);
 }
 
 bool node_stream_has_log(const struct node *node, const struct client *client)

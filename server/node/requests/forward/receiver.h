@@ -46,7 +46,7 @@ void node_send_stream(struct node *node, uint32_t peer, const struct peer_stream
 /* The node whose requests come through this client, which must be a stream. */
 uint32_t node_stream_from(const struct client *client);
 /* Gives the client's current request its identity in the log (in_doubt.h), if it is a stream. */
-void node_identify(const struct client *client, struct kv_command *command);
+void node_identify(const struct client *client, struct kv_record *record);
 /* Whether this node may leave the client's requests unanswered when it steps down, since the node
  * that forwards them learns their outcome from the log. */
 bool node_stream_has_log(const struct node *node, const struct client *client);

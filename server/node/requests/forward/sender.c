@@ -43,7 +43,7 @@ static void push(struct node *node, struct node_lane *lane, struct client *clien
         .size = put(node, lane, request),
         .kind = node_kind_of(request),
         .is_write = (request->type == REQUEST_SCRIPT && !script_is_kill(request)) ||
-                    (request->type == REQUEST_CALL && kv_call_changes(&request->call)),
+                    (request->type == REQUEST_OP && kv_op_is_write(&request->op)),
         .noreply = request->noreply,
     };
 

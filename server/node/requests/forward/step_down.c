@@ -32,18 +32,18 @@ struct commands {
     size_t size;
 };
 
-static void next_write(const struct node *node, struct commands *commands, struct kv_call *call)
+static void next_write(const struct node *node, struct commands *commands, struct kv_op *op)
 {
     const struct kv_breath breath = breath_of(&node->steps);
-    struct kv_command command;
-    size_t size = kv_command_check(commands->bytes, commands->size, &command, &breath);
+    struct kv_record record;
+    size_t size = kv_record_check(commands->bytes, commands->size, &record, &breath);
 
     commands->bytes += size;
     commands->size -= size;
     commands->taken++;
-    *call = kv_command_call(&command);
-    if (command.type != KV_CALL)
-        call->options = command.ttl_ms > 0 ? KV_AT_FROM_NOW : 0;
+    *op = kv_record_op(&record);
+    if (record.type != KV_RECORD_OP)
+        op->options = record.ttl_ms > 0 ? KV_AT_FROM_NOW : 0;
 }
 
 static void put(struct node *node, struct haul *haul, const struct request *request)
@@ -63,7 +63,7 @@ static bool is_kept(const struct node *node, const struct pending_request *pendi
                     const struct commands *commands)
 {
     return pending->client != NULL && !client_is_stream(pending->client) &&
-           (pending->type == REQUEST_CALL || pending->type == REQUEST_SCRIPT) &&
+           (pending->type == REQUEST_OP || pending->type == REQUEST_SCRIPT) &&
            (node_serves(node, pending->client) || pending->is_write ||
             pending->after >= node->waiting.batch_first || commands->bytes != NULL);
 }
@@ -78,7 +78,7 @@ static void copy(struct node *node, struct haul *haul, const struct pending_list
             abort();
         buffer_add(&haul->bytes, pending_list_asked(list, pending), pending->asked_size);
     } else if (!pending->is_write) {
-        kv_call_read(pending_list_asked(list, pending), pending->asked_size, &request->call);
+        kv_op_read(pending_list_asked(list, pending), pending->asked_size, &request->op);
         put(node, haul, request);
     } else if (node_serves(node, pending->client) && haul->bytes.size < DEPOSED_BYTES_MAX) {
         put(node, haul, request);
@@ -90,9 +90,9 @@ static void copy(struct node *node, struct haul *haul, const struct pending_list
 static bool ask_again(struct node *node, const struct pending_list *list,
                       const struct pending_request *pending)
 {
-    struct request request = { .type = REQUEST_CALL, .noreply = pending->noreply };
+    struct request request = { .type = REQUEST_OP, .noreply = pending->noreply };
 
-    kv_call_read(pending_list_asked(list, pending), pending->asked_size, &request.call);
+    kv_op_read(pending_list_asked(list, pending), pending->asked_size, &request.op);
     request.is_for_this_node = true;
     client_set_holder(pending->client, HOLDER_STORE);
     return node_read_here(node, pending->client, &request) == CLIENT_PENDING;
@@ -104,13 +104,13 @@ static void take(struct node *node, struct haul *haul, struct pending_list *list
 {
     for (size_t i = 0; i < list->count; i++) {
         struct pending_request *pending = &list->ops[i];
-        struct request request = { .type = REQUEST_CALL, .noreply = pending->noreply };
+        struct request request = { .type = REQUEST_OP, .noreply = pending->noreply };
         size_t offset = haul->bytes.size;
         uint32_t place = commands->taken;
 
         steps_add(&node->steps);
         if (pending->is_write && commands->size > 0)
-            next_write(node, commands, &request.call);
+            next_write(node, commands, &request.op);
         if (!is_kept(node, pending, commands) ||
             (pending->is_for_this_node && !ask_again(node, list, pending)))
             continue;

@@ -41,12 +41,12 @@ static uint64_t clock_of(const struct node *node, const struct pending_list *end
 static bool meets_ended(const struct node *node, const struct pending_list *ended,
                         const struct pending_list *list, const struct pending_request *pending)
 {
-    struct kv_call call;
+    struct kv_op op;
 
-    if (pending->type != REQUEST_CALL)
+    if (pending->type != REQUEST_OP)
         return false;
-    kv_call_read(pending_list_asked(list, pending), pending->asked_size, &call);
-    return kv_call_meets_ended(node->kv, &call, clock_of(node, ended, pending));
+    kv_op_read(pending_list_asked(list, pending), pending->asked_size, &op);
+    return kv_op_hits_expired_key(node->kv, &op, clock_of(node, ended, pending));
 }
 
 /* Whether no entry will come soon that lets the key expire. */

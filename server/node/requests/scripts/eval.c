@@ -24,26 +24,26 @@
 /* -- Programs ---------------------------------------------------------------------------------- */
 
 /* Runs the script in a call, with the call's keys and arguments. */
-static void run_script(struct node *node, const struct kv_call *call, struct buffer *answer)
+static void run_script(struct node *node, const struct kv_op *op, struct buffer *answer)
 {
     struct script_budget *budget = &node->scripts.program.budget;
     size_t offset = 0;
 
     budget->answer_bytes = (uint32_t)node_answer_room(node, answer);
-    struct kv_argument *arguments = calloc(call->count, sizeof *arguments);
+    struct kv_argument *arguments = calloc(op->count, sizeof *arguments);
     if (arguments == NULL)
         abort();
-    for (uint32_t i = 0; i < call->count; i++) {
+    for (uint32_t i = 0; i < op->count; i++) {
         steps_add(&node->steps);
-        (void)kv_call_next(call, &offset, &arguments[i]);
+        (void)kv_op_next(op, &offset, &arguments[i]);
     }
     const struct script script = {
         .source = arguments[0].bytes,
         .source_size = arguments[0].size,
         .arguments = arguments + 1,
-        .key_count = (uint32_t)call->numbers[0],
-        .argument_count = call->count - 1,
-        .reads_only = (call->options & SCRIPT_READS_ONLY) != 0,
+        .key_count = (uint32_t)op->numbers[0],
+        .argument_count = op->count - 1,
+        .reads_only = (op->options & SCRIPT_READS_ONLY) != 0,
         .budget = budget,
     };
 
@@ -51,22 +51,21 @@ static void run_script(struct node *node, const struct kv_call *call, struct buf
     free(arguments);
 }
 
-static bool is_script(const struct kv_call *call)
+static bool is_script(const struct kv_op *op)
 {
-    return (int)call->opcode == SCRIPT_RUN && call->count > 0 && call->numbers[0] >= 0 &&
-           call->numbers[0] < call->count;
+    return (int)op->opcode == SCRIPT_RUN && op->count > 0 && op->numbers[0] >= 0 &&
+           op->numbers[0] < op->count;
 }
 
 /* Runs one script or call of a program. An unknown one comes from a newer node. */
-static void run_one(struct node *node, const struct kv_call *call, struct buffer *answer)
+static void run_one(struct node *node, const struct kv_op *op, struct buffer *answer)
 {
-    node->scripts.program.database = call->database;
-    node->scripts.program.runs_script = is_script(call);
-    if (is_script(call))
-        run_script(node, call, answer);
-    else if (kv_call_is_proper(call) && call->opcode != KV_CALL_TOGETHER &&
-             call->opcode != KV_CALL_SET_UNIX_TIME)
-        node_carry_out(node, call, answer);
+    node->scripts.program.database = op->database;
+    node->scripts.program.runs_script = is_script(op);
+    if (is_script(op))
+        run_script(node, op, answer);
+    else if (kv_op_is_valid(op) && op->opcode != KV_OP_MULTI && op->opcode != KV_OP_SET_UNIX_TIME)
+        node_carry_out(node, op, answer);
     else
         answer_put_error(answer, "ERR the leader does not know what it is asked: upgrade it");
 }
@@ -83,16 +82,16 @@ static bool has_changed(struct node *node, const struct kv_argument *key,
 }
 
 /* EXEC. The arguments are keys with their versions, then scripts and calls. */
-static void run_together(struct node *node, const struct kv_call *call, struct buffer *answer)
+static void run_together(struct node *node, const struct kv_op *op, struct buffer *answer)
 {
     struct script_budget *budget = &node->scripts.program.budget;
     struct kv_argument key, version = { 0 }, item;
-    struct kv_call one;
+    struct kv_op one;
     size_t offset = 0;
 
-    for (int64_t i = 0; i < call->numbers[0]; i++) {
-        (void)kv_call_next(call, &offset, &key);
-        (void)kv_call_next(call, &offset, &version);
+    for (int64_t i = 0; i < op->numbers[0]; i++) {
+        (void)kv_op_next(op, &offset, &key);
+        (void)kv_op_next(op, &offset, &version);
         steps_add(&node->steps);
         if (has_changed(node, &key, &version)) {
             answer_put(answer, &(struct kv_answer){ .type = KV_ANSWER_NULL_ARRAY });
@@ -100,10 +99,10 @@ static void run_together(struct node *node, const struct kv_call *call, struct b
         }
     }
     answer_put(answer, &(struct kv_answer){ .type = KV_ANSWER_ARRAY,
-                                            .number = call->count - 2 * call->numbers[0] });
-    while (kv_call_next(call, &offset, &item)) {
-        if (!kv_call_parse(item.bytes, item.size, &one))
-            one = (struct kv_call){ 0 };
+                                            .number = op->count - 2 * op->numbers[0] });
+    while (kv_op_next(op, &offset, &item)) {
+        if (!kv_op_parse(item.bytes, item.size, &one))
+            one = (struct kv_op){ 0 };
         run_one(node, &one, answer);
         if (!script_spend_or_pause(budget, 1)) {
             buffer_take(answer, answer->size);
@@ -113,13 +112,12 @@ static void run_together(struct node *node, const struct kv_call *call, struct b
     }
 }
 
-void node_run_program(struct node *node, const struct kv_call *call, struct buffer *answer)
+void node_run_program(struct node *node, const struct kv_op *op, struct buffer *answer)
 {
-    if (call->opcode == KV_CALL_TOGETHER && call->numbers[0] >= 0 &&
-        call->numbers[0] <= call->count / 2)
-        run_together(node, call, answer);
+    if (op->opcode == KV_OP_MULTI && op->numbers[0] >= 0 && op->numbers[0] <= op->count / 2)
+        run_together(node, op, answer);
     else
-        run_one(node, call, answer);
+        run_one(node, op, answer);
 }
 
 /* -- The turn ---------------------------------------------------------------------------------- */
@@ -242,7 +240,7 @@ bool node_read_by_script(struct node *node, const struct client *client,
     node_begin_draft(node, clock_ms);
     node_begin_program(node, client, request);
     scripts->program.reads_only = true;
-    node_run_program(node, &request->call, &own);
+    node_run_program(node, &request->op, &own);
     kv_draft_end(scripts->draft);
     bool has_read = scripts->program.budget.reached == NULL;
     if (has_read && !buffer_reserve(answer, own.size))
@@ -274,44 +272,44 @@ static void log_answer(struct node *node, const struct client *client, const str
 }
 
 /* Makes one command of the program's writes, which it borrows. */
-static void make_command(struct node *node, struct kv_command *command)
+static void make_command(struct node *node, struct kv_record *record)
 {
     struct node_scripts *scripts = &node->scripts;
     const struct node_program *program = &scripts->program;
     const struct command_input input = { .value_max = node->config->limits.value_bytes };
 
-    call_begin(&input, &scripts->scratch, KV_CALL_TOGETHER);
-    scripts->scratch.call.arguments = buffer_front(&program->calls);
-    scripts->scratch.call.arguments_size = program->calls.size;
-    scripts->scratch.call.count = program->count;
-    *command = kv_command_of(&scripts->scratch.call);
+    op_begin(&input, &scripts->scratch, KV_OP_MULTI);
+    scripts->scratch.op.arguments = buffer_front(&program->calls);
+    scripts->scratch.op.arguments_size = program->calls.size;
+    scripts->scratch.op.count = program->count;
+    *record = kv_record_of(&scripts->scratch.op);
 }
 
 /* Makes the command of a program that has written nothing and has seen ahead. It moves the log clock,
  * and lacks the request's identity, which would say that it has written (in_doubt.h). Returns false
  * if the disks have no room for it. */
-static bool make_clock_command(struct node *node, struct kv_command *command)
+static bool make_clock_command(struct node *node, struct kv_record *record)
 {
     node_log_saying(node, (const uint8_t *)"", 0);
-    make_command(node, command);
-    return node_why_no_room(node, kv_command_size(command)) == NULL;
+    make_command(node, record);
+    return node_why_no_room(node, kv_record_size(record)) == NULL;
 }
 
 const char node_script_cannot_expire[] =
     "a key has expired, but the disks have no room to log that";
 
-bool node_make_script_command(struct node *node, const struct client *client,
-                              const struct buffer *answer, struct kv_command *command)
+bool node_make_script_record(struct node *node, const struct client *client,
+                             const struct buffer *answer, struct kv_record *record)
 {
     const struct node_program *program = &node->scripts.program;
 
     if (program->count == 0)
-        return !has_seen_ahead(node) || make_clock_command(node, command);
+        return !has_seen_ahead(node) || make_clock_command(node, record);
     log_answer(node, client, answer);
-    make_command(node, command);
-    command->has_identity = program->identity.has_identity;
-    command->client = program->identity.client;
-    command->sequence = program->identity.sequence;
+    make_command(node, record);
+    record->has_identity = program->identity.has_identity;
+    record->client = program->identity.client;
+    record->sequence = program->identity.sequence;
     return true;
 }
 
@@ -334,20 +332,20 @@ static void push(struct node *node, struct pending_list *list, struct pending_re
 }
 
 /* The calls may have hundreds of megabytes, so they are copied first, in pieces. */
-static void add_command(struct node *node, const struct kv_command *command)
+static void add_command(struct node *node, const struct kv_record *record)
 {
     struct buffer *commands = &node->scripts.commands;
-    const size_t size = kv_command_size(command);
+    const size_t size = kv_record_size(record);
     const struct kv_cost cost = node_program_cost(node);
 
-    node_count_command(&node->waiting, size, &cost);
+    node_count_record(&node->waiting, size, &cost);
     if (!buffer_reserve(commands, size))
         abort();
-    buffer_added(commands, encode_command(command, buffer_end(commands), &node->steps));
+    buffer_added(commands, encode_record(record, buffer_end(commands), &node->steps));
 }
 
 void node_keep_script_answer(struct node *node, const struct pending_request *pending,
-                             const struct request *request, const struct kv_command *command,
+                             const struct request *request, const struct kv_record *record,
                              const struct buffer *answer)
 {
     struct node_scripts *scripts = &node->scripts;
@@ -361,7 +359,7 @@ void node_keep_script_answer(struct node *node, const struct pending_request *pe
     push(node, &scripts->ops, &kept, request, answer);
     client_set_mark(pending->client, node->waiting.batch_last);
     if (kept.is_write)
-        add_command(node, command);
+        add_command(node, record);
 }
 
 /* Lets the script wait until it can run. It is refused if nothing commits, or if a full disk keeps
@@ -369,10 +367,10 @@ void node_keep_script_answer(struct node *node, const struct pending_request *pe
 static enum client_verdict hold(struct node *node, struct client *client,
                                 const struct request *request)
 {
-    const struct kv_command nothing = { .type = KV_CALL };
+    const struct kv_record nothing = { .type = KV_RECORD_OP };
     const struct kv_cost no_cost = { 0 };
     enum reply_error error;
-    const char *why = node->commits.are_stalled || !node_takes_calls(node)
+    const char *why = node->commits.are_stalled || !node_takes_ops(node)
                           ? node_why_full(node, &nothing, &no_cost, &error)
                           : NULL;
 
@@ -388,15 +386,15 @@ enum client_verdict node_take_script(struct node *node, struct client *client,
 {
     struct node_scripts *scripts = &node->scripts;
     struct buffer answer = { 0 };
-    struct kv_command command;
+    struct kv_record record;
 
     if (script_is_kill(request))
         return node_kill_script(node, client, request);
-    if (!node_takes_calls(node) || !begin(node))
+    if (!node_takes_ops(node) || !begin(node))
         return hold(node, client, request);
     node_begin_program(node, client, request);
     node_identify(client, &scripts->program.identity);
-    node_run_program(node, &request->call, &answer);
+    node_run_program(node, &request->op, &answer);
     const char *limit = scripts->program.budget.reached;
     if (limit == script_too_slow) {
         scripts->turn = SCRIPTS_DONE;
@@ -405,15 +403,14 @@ enum client_verdict node_take_script(struct node *node, struct client *client,
     }
     if (limit != NULL) {
         scripts->program.count = 0;
-        client_note_limit(client, &request->call, limit);
+        client_note_limit(client, &request->op, limit);
     }
-    const bool has_room =
-        limit != NULL || node_make_script_command(node, client, &answer, &command);
+    const bool has_room = limit != NULL || node_make_script_record(node, client, &answer, &record);
     if (has_room) {
         const struct pending_request pending = node_make_pending(node, client, request);
-        node_keep_script_answer(node, &pending, request, &command, &answer);
+        node_keep_script_answer(node, &pending, request, &record, &answer);
         if (scripts->program.count > 0)
-            node_serve_behind(node, &scripts->scratch.call);
+            node_serve_behind(node, &scripts->scratch.op);
     }
     scripts->answer_bytes += answer.size;
     if (limit != NULL || os_now_ns(node->os) - scripts->began_ns > TURN_NS ||

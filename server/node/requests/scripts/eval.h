@@ -40,7 +40,7 @@ struct node_program {
     struct scripts *interpreter;
     const struct client *client;
     const struct rights *rights; /* of its user; NULL: all */
-    struct kv_command identity;  /* node_identify() */
+    struct kv_record identity;   /* node_identify() */
     struct buffer calls;         /* its writes, encoded as the arguments of one call */
     uint32_t count, argument_count;
     struct kv_cost cost; /* the sum of their bounds */
@@ -114,16 +114,16 @@ struct scripts *node_new_interpreter(struct node *node);
 void node_begin_draft(struct node *node, uint64_t clock_ms);
 void node_begin_program(struct node *node, const struct client *client,
                         const struct request *request);
-void node_run_program(struct node *node, const struct kv_call *call, struct buffer *answer);
+void node_run_program(struct node *node, const struct kv_op *op, struct buffer *answer);
 /* Makes the command of a program that has reached no limit, if it needs one: then its `count` is not
  * 0. Returns false if the program must be refused, with node_script_cannot_expire. */
-bool node_make_script_command(struct node *node, const struct client *client,
-                              const struct buffer *answer, struct kv_command *command);
+bool node_make_script_record(struct node *node, const struct client *client,
+                             const struct buffer *answer, struct kv_record *record);
 extern const char node_script_cannot_expire[];
 /* Adds the command to the turn's batch, and keeps the answer until the state that the program has
  * seen is certain. */
 void node_keep_script_answer(struct node *node, const struct pending_request *pending,
-                             const struct request *request, const struct kv_command *command,
+                             const struct request *request, const struct kv_record *record,
                              const struct buffer *answer);
 
 /* -- redis_call.c ---------------------------------------------------------------------------- */
@@ -133,7 +133,7 @@ extern const struct script_host node_script_host; /* without `context`, the node
 uint64_t node_answer_room(const struct node *node, const struct buffer *answer);
 /* Carries out a call of the program on the draft, and appends its answer to `answer`. The answer is
  * complete unless the program has reached a limit. */
-void node_carry_out(struct node *node, const struct kv_call *call, struct buffer *answer);
+void node_carry_out(struct node *node, const struct kv_op *op, struct buffer *answer);
 /* The cost of all writes of the program, while its draft lasts. */
 struct kv_cost node_program_cost(const struct node *node);
 /* Whether the log, the store and the disk have room for them. A program cannot wait once it runs, so

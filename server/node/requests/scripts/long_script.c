@@ -47,7 +47,7 @@ static void run(void *context)
 {
     struct node *node = context;
 
-    node_run_program(node, &node->long_script.request.call, &node->long_script.answer);
+    node_run_program(node, &node->long_script.request.op, &node->long_script.answer);
 }
 
 static void breathe(void *context)
@@ -148,7 +148,7 @@ static void finish(struct node *node)
     const struct node_program *program = &node->scripts.program;
     const struct pending_request *pending = &script->ops.ops[0];
     const char *limit = program->budget.reached;
-    struct kv_command command;
+    struct kv_record record;
 
     if (limit == NULL && program->count > 0 && !node_program_has_room(node))
         limit = node_script_out_of_room; /* it has filled since the last write */
@@ -158,13 +158,13 @@ static void finish(struct node *node)
                      (uint64_t)((node->now_ns - script->began_ns) / NODE_NS_PER_MS),
                      limit == NULL ? program->count : 0);
     if (limit != NULL) {
-        client_note_limit(pending->client, &script->request.call, limit);
+        client_note_limit(pending->client, &script->request.op, limit);
         end_run(node);
         answer_with_error(node, limit);
         return;
     }
-    if (node_make_script_command(node, pending->client, &script->answer, &command))
-        node_keep_script_answer(node, pending, &script->request, &command, &script->answer);
+    if (node_make_script_record(node, pending->client, &script->answer, &record))
+        node_keep_script_answer(node, pending, &script->request, &record, &script->answer);
     else
         node_refuse_read(node, pending, node_script_cannot_expire);
     end_run(node);
@@ -270,8 +270,8 @@ void node_long_script_release(struct node *node)
 bool node_is_behind_script(const struct request *request)
 {
     switch (request->type) {
-    case REQUEST_CALL:
-        return kv_call_changes(&request->call);
+    case REQUEST_OP:
+        return kv_op_is_write(&request->op);
     case REQUEST_SCRIPT:
         return !script_is_kill(request);
     case REQUEST_MEMBER_ADD:

@@ -27,10 +27,10 @@ struct node;
 #define LONG_SCRIPT_BUSY_MS 5000
 
 struct node_long_script {
-    struct pending_list ops;    /* one, with the encoded request; none: there is no long script */
-    struct kv_command identity; /* node_identify() */
-    uint64_t began_ns;          /* of its first run; 0: there was none */
-    bool is_busy;               /* it has taken LONG_SCRIPT_BUSY_MS */
+    struct pending_list ops;   /* one, with the encoded request; none: there is no long script */
+    struct kv_record identity; /* node_identify() */
+    uint64_t began_ns;         /* of its first run; 0: there was none */
+    bool is_busy;              /* it has taken LONG_SCRIPT_BUSY_MS */
 
     /* While it runs. */
     struct os_stack *stack; /* NULL: it does not */

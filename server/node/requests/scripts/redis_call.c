@@ -46,10 +46,10 @@ static const char *why_too_much(const struct node *node, size_t size, uint32_t a
                                 const struct kv_cost *cost)
 {
     const struct node_program *program = &node->scripts.program;
-    const size_t all = KV_CALL_HEADER_SIZE + program->calls.size + kv_argument_size(size);
+    const size_t all = KV_OP_HEADER_SIZE + program->calls.size + kv_argument_size(size);
 
     if (node->identity.feature_level < ENTRY_LEVEL_0_3 &&
-        (program->argument_count + arguments + 1 > KV_CALL_ARGUMENTS_MAX ||
+        (program->argument_count + arguments + 1 > KV_OP_ARGUMENTS_MAX ||
          all > SCRIPT_SHARED_BYTES_MAX))
         return "ERR until all nodes are upgraded, a script writes at most 65536 commands, keys and "
                "values, and 32 MiB";
@@ -58,7 +58,7 @@ static const char *why_too_much(const struct node *node, size_t size, uint32_t a
         return node_too_much_for_older;
     if (all > SCRIPT_SHARED_BYTES_MAX && !node_runs_long_script(node))
         return script_too_slow; /* it needs an entry of its own */
-    return all > KV_CALL_SIZE_MAX ? "ERR one script writes at most 256 MiB" : NULL;
+    return all > KV_OP_SIZE_MAX ? "ERR one script writes at most 256 MiB" : NULL;
 }
 
 /* The sum of the bounds of many calls is far too high: each counts the pages that it may have to
@@ -74,11 +74,11 @@ static struct kv_cost lower_growth(const struct node *node, struct kv_cost cost,
 
 /* What the next call will cost the store, but not the draft. COPY shares pages. And the draft frees at
  * once what it clears, but the store only after the entry. */
-static uint64_t unheld_by(const struct node *node, const struct kv_call *call,
+static uint64_t unheld_by(const struct node *node, const struct kv_op *op,
                           const struct kv_cost *cost)
 {
-    if (call->opcode != KV_CALL_CLEAR)
-        return call->opcode == KV_CALL_COPY ? cost->grown : 0;
+    if (op->opcode != KV_OP_FLUSHDB)
+        return op->opcode == KV_OP_COPY ? cost->grown : 0;
     const struct kv_draft_bytes bytes = kv_draft_bytes(node->scripts.draft);
     return bytes.keys + bytes.pages;
 }
@@ -98,10 +98,10 @@ const char node_script_out_of_room[] =
 static bool is_full_for(const struct node *node, size_t size, uint64_t grown,
                         const struct kv_cost *sum)
 {
-    const struct kv_command written = {
-        .type = KV_CALL,
+    const struct kv_record written = {
+        .type = KV_RECORD_OP,
         .has_identity = true, /* if it was forwarded */
-        .value_size = (uint32_t)(node->scripts.program.calls.size + size + KV_CALL_HEADER_SIZE),
+        .value_size = (uint32_t)(node->scripts.program.calls.size + size + KV_OP_HEADER_SIZE),
     };
     const uint64_t overtaken = node_overtaken_bytes(&node->waiting, sum);
 
@@ -121,21 +121,21 @@ bool node_may_log_saying(const struct node *node, size_t size)
 {
     const struct kv_cost *sum = &node->scripts.program.cost;
 
-    size = KV_CALL_HEADER_SIZE + kv_argument_size(size);
+    size = KV_OP_HEADER_SIZE + kv_argument_size(size);
     return why_too_much(node, size, 1, sum) == NULL && !is_full_for(node, size, 0, sum);
 }
 
 /* Adds the call to those that enter the log. */
-static void keep_call(struct node_program *program, const struct kv_call *call)
+static void keep_call(struct node_program *program, const struct kv_op *op)
 {
-    size_t size = kv_argument_size(kv_call_size(call));
+    size_t size = kv_argument_size(kv_op_size(op));
 
     if (!buffer_reserve(&program->calls, size))
         abort();
-    kv_call_encode_argument(call, buffer_end(&program->calls));
+    kv_op_encode_argument(op, buffer_end(&program->calls));
     buffer_added(&program->calls, size);
     program->count++;
-    program->argument_count += call->count + 1;
+    program->argument_count += op->count + 1;
 }
 
 void node_log_saying(struct node *node, const uint8_t *bytes, size_t size)
@@ -145,36 +145,36 @@ void node_log_saying(struct node *node, const uint8_t *bytes, size_t size)
     struct command_scratch *scratch = &node->scripts.scratch;
     struct request request = { 0 };
 
-    call_begin(&input, scratch, KV_CALL_SAY);
-    call_add(scratch, &said);
-    const char *error = call_make(scratch, &request);
+    op_begin(&input, scratch, KV_OP_LITERAL);
+    op_add(scratch, &said);
+    const char *error = op_make(scratch, &request);
     assert(error == NULL);
     (void)error;
-    keep_call(&node->scripts.program, &request.call);
+    keep_call(&node->scripts.program, &request.op);
 }
 
 /* The program goes on, and may hide the error. */
-static void refuse_call(struct node *node, const struct kv_call *call, const char *error,
+static void refuse_call(struct node *node, const struct kv_op *op, const char *error,
                         struct buffer *answer)
 {
-    client_note_limit(node->scripts.program.client, call, error);
+    client_note_limit(node->scripts.program.client, op, error);
     answer_put_error(answer, error);
 }
 
 /* Whether the program may make this write. If there is no room, and a script that has written
  * nothing yet makes the call, only this call fails; otherwise the program ends. So a transaction is
  * not done in part. `sum` is the cost of all its writes, this one included. */
-static bool may_write(struct node *node, const struct kv_call *call, const struct kv_cost *cost,
+static bool may_write(struct node *node, const struct kv_op *op, const struct kv_cost *cost,
                       const struct kv_cost *sum, struct buffer *answer)
 {
     const char *full = node_script_out_of_room;
     struct node_program *program = &node->scripts.program;
-    const char *limit = why_too_much(node, kv_call_size(call), call->count, sum);
+    const char *limit = why_too_much(node, kv_op_size(op), op->count, sum);
 
-    if (limit == NULL && !is_full_for(node, kv_call_size(call), cost->grown, sum))
+    if (limit == NULL && !is_full_for(node, kv_op_size(op), cost->grown, sum))
         return true;
     if (limit == NULL && program->count == 0 && program->runs_script)
-        refuse_call(node, call, full, answer);
+        refuse_call(node, op, full, answer);
     else
         program->budget.reached = limit == NULL ? full : limit;
     return false;
@@ -243,7 +243,7 @@ static void on_part(void *context, const struct kv_answer *piece)
         hear(&parts->others, piece);
 }
 
-static void find_keys(struct node *node, const struct kv_call *call, const struct hearing *hearing)
+static void find_keys(struct node *node, const struct kv_op *op, const struct hearing *hearing)
 {
     struct buffer others = { 0 };
     struct parts parts = {
@@ -251,14 +251,14 @@ static void find_keys(struct node *node, const struct kv_call *call, const struc
                     hearing->answer_max - hearing->answer->size },
     };
     const struct kv_listener listener = { on_part, &parts };
-    struct kv_call part = *call;
+    struct kv_op part = *op;
 
-    part.opcode = KV_CALL_SCAN;
+    part.opcode = KV_OP_SCAN;
     part.numbers[1] = KEYS_A_PART;
     do {
         parts.pieces = -SCAN_PIECES;
         part.numbers[0] = parts.cursor;
-        kv_draft_call(node->scripts.draft, &part, &listener);
+        kv_draft_apply(node->scripts.draft, &part, &listener);
     } while (parts.cursor != 0 && parts.first.type == KV_ANSWER_ARRAY &&
              script_look(hearing->budget));
     answer_put(hearing->answer, &parts.first);
@@ -280,7 +280,7 @@ static void check_draft(struct node *node)
             "ERR the script has used too many keys: the limit is StoreBytes, and at least 1 GiB";
 }
 
-void node_carry_out(struct node *node, const struct kv_call *call, struct buffer *answer)
+void node_carry_out(struct node *node, const struct kv_op *op, struct buffer *answer)
 {
     struct node_program *program = &node->scripts.program;
     struct hearing hearing = { node->clients, &program->budget, answer,
@@ -290,26 +290,26 @@ void node_carry_out(struct node *node, const struct kv_call *call, struct buffer
 
     if (program->budget.reached != NULL)
         return;
-    if (kv_call_changes(call) && program->reads_only) {
+    if (kv_op_is_write(op) && program->reads_only) {
         program->budget.reached = "ERR this program may only read";
         return;
     }
-    if (kv_call_changes(call)) {
-        kv_draft_cost(node->scripts.draft, call, &cost);
+    if (kv_op_is_write(op)) {
+        kv_draft_cost(node->scripts.draft, op, &cost);
         if (program->runs_script && program->count == 0 && (cost.grown == 0 || cost.uses_reserve))
             program->uses_reserve = true;
-        kv_cost_add(&sum, call, &cost);
+        kv_cost_add(&sum, op, &cost);
         sum.uses_reserve |= program->uses_reserve;
-        if (!may_write(node, call, &cost, &sum, answer))
+        if (!may_write(node, op, &cost, &sum, answer))
             return;
-        keep_call(program, call);
+        keep_call(program, op);
         program->cost = sum;
-        program->unheld += unheld_by(node, call, &cost);
+        program->unheld += unheld_by(node, op, &cost);
     }
-    if (call->opcode == KV_CALL_FIND)
-        find_keys(node, call, &hearing);
+    if (op->opcode == KV_OP_KEYS)
+        find_keys(node, op, &hearing);
     else
-        kv_draft_call(node->scripts.draft, call, &listener);
+        kv_draft_apply(node->scripts.draft, op, &listener);
     if (script_look(&program->budget) && node_runs_long_script(node)) /* any call may take long */
         check_draft(node);
 }
@@ -342,9 +342,9 @@ static const char *make_call(struct node *node, const struct command_input *inpu
         error = command_make(command, input, scratch, request);
     if (error != NULL)
         return error;
-    if (request->type != REQUEST_CALL)
+    if (request->type != REQUEST_OP)
         return not_allowed;
-    if (reads_only && kv_call_changes(&request->call))
+    if (reads_only && kv_op_is_write(&request->op))
         return "ERR Write commands are not allowed from read-only scripts.";
     return NULL;
 }
@@ -403,7 +403,7 @@ static void on_call(void *context, const struct kv_argument *arguments, uint32_t
     } else if (is_select) {
         choose_database(node, &input, answer);
     } else {
-        node_carry_out(node, &request.call, answer);
+        node_carry_out(node, &request.op, answer);
     }
 }
 
@@ -425,6 +425,6 @@ static void on_breath(void *context)
     node_breathe(context);
 }
 
-const struct script_host node_script_host = { .call = on_call,
+const struct script_host node_script_host = { .op = on_call,
                                               .note = on_note,
                                               .breathe = on_breath };

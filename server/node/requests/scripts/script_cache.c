@@ -12,74 +12,73 @@
 
 /* If the call is a script, remembers it, and replaces a hash by the source in `resolved`, whose
  * arguments are then in `scratch`. Other calls are not changed. Returns NULL or an error. */
-static const char *resolve_one(struct node *node, const struct kv_call *call,
-                               struct command_scratch *scratch, struct kv_call *resolved)
+static const char *resolve_one(struct node *node, const struct kv_op *op,
+                               struct command_scratch *scratch, struct kv_op *resolved)
 {
     struct node_scripts *scripts = &node->scripts;
     struct kv_argument argument, source;
     struct request request;
     size_t offset = 0;
 
-    *resolved = *call;
-    if (!kv_call_next(call, &offset, &argument))
+    *resolved = *op;
+    if (!kv_op_next(op, &offset, &argument))
         return NULL;
-    if ((int)call->opcode == SCRIPT_RUN)
+    if ((int)op->opcode == SCRIPT_RUN)
         (void)scripts_learn(scripts->interpreter, argument.bytes, argument.size, false);
-    if ((int)call->opcode != SCRIPT_RUN_KNOWN)
+    if ((int)op->opcode != SCRIPT_RUN_KNOWN)
         return NULL;
     if (!scripts_find(scripts->interpreter, &argument, &source))
         return "NOSCRIPT No matching script. Please use EVAL.";
 
-    call_begin(&(struct command_input){ .database = call->database, .steps = &node->steps },
-               scratch, (enum kv_opcode)SCRIPT_RUN);
-    scratch->call.options = call->options;
-    scratch->call.numbers[0] = call->numbers[0];
-    call_add_copy(scratch, &source);
-    while (kv_call_next(call, &offset, &argument))
-        call_add(scratch, &argument);
-    const char *error = call_make_script(scratch, REQUEST_SCRIPT, &request);
-    *resolved = request.call;
+    op_begin(&(struct command_input){ .database = op->database, .steps = &node->steps }, scratch,
+             (enum kv_opcode)SCRIPT_RUN);
+    scratch->op.options = op->options;
+    scratch->op.numbers[0] = op->numbers[0];
+    op_add_copy(scratch, &source);
+    while (kv_op_next(op, &offset, &argument))
+        op_add(scratch, &argument);
+    const char *error = op_make_script(scratch, REQUEST_SCRIPT, &request);
+    *resolved = request.op;
     return error;
 }
 
 /* EXEC. If one of its scripts is unknown, the answer has the error in its place. */
-static const char *resolve_together(struct node *node, const struct kv_call *call,
+static const char *resolve_together(struct node *node, const struct kv_op *op,
                                     struct request *resolved)
 {
     struct node_scripts *scripts = &node->scripts;
     const struct command_input input = { .steps = &node->steps };
     struct kv_argument argument;
     struct request request;
-    struct kv_call one;
+    struct kv_op one;
     size_t offset = 0;
 
-    call_begin(&input, &scripts->whole, KV_CALL_TOGETHER);
-    scripts->whole.call.numbers[0] = call->numbers[0];
-    for (int64_t i = 0; kv_call_next(call, &offset, &argument); i++) {
-        bool is_watched = i < 2 * call->numbers[0];
-        if (is_watched || !kv_call_parse(argument.bytes, argument.size, &one)) {
-            call_add_copy(&scripts->whole, &argument);
+    op_begin(&input, &scripts->whole, KV_OP_MULTI);
+    scripts->whole.op.numbers[0] = op->numbers[0];
+    for (int64_t i = 0; kv_op_next(op, &offset, &argument); i++) {
+        bool is_watched = i < 2 * op->numbers[0];
+        if (is_watched || !kv_op_parse(argument.bytes, argument.size, &one)) {
+            op_add_copy(&scripts->whole, &argument);
             continue;
         }
-        const char *error = resolve_one(node, &one, &scripts->scratch, &request.call);
+        const char *error = resolve_one(node, &one, &scripts->scratch, &request.op);
         if (error != NULL)
             session_make_error(&input, &scripts->scratch, error, &request);
-        call_add_call(&scripts->whole, &request.call);
+        op_add_op(&scripts->whole, &request.op);
     }
-    return call_make_script(&scripts->whole, REQUEST_SCRIPT, resolved);
+    return op_make_script(&scripts->whole, REQUEST_SCRIPT, resolved);
 }
 
 const char *node_resolve_scripts(struct node *node, const struct request *request,
                                  struct request *resolved)
 {
-    const struct kv_call *call = &request->call;
+    const struct kv_op *op = &request->op;
     const char *error;
 
     node_make_interpreter(node);
     *resolved = *request;
-    error = call->opcode == KV_CALL_TOGETHER
-                ? resolve_together(node, call, resolved)
-                : resolve_one(node, call, &node->scripts.whole, &resolved->call);
+    error = op->opcode == KV_OP_MULTI ? resolve_together(node, op, resolved)
+                                      : resolve_one(node, op, &node->scripts.whole, &resolved->op);
     resolved->noreply = request->noreply;
     resolved->rights = request->rights;
     if (error == NULL && node->identity.feature_level < ENTRY_LEVEL_0_3 &&
@@ -111,14 +110,13 @@ static void load(struct scripts *interpreter, const struct kv_argument *source,
     put_text(answer, hash);
 }
 
-static void tell_known(struct scripts *interpreter, const struct kv_call *call,
-                       struct buffer *answer)
+static void tell_known(struct scripts *interpreter, const struct kv_op *op, struct buffer *answer)
 {
     struct kv_argument hash, source;
     size_t offset = 0;
 
-    answer_put(answer, &(struct kv_answer){ .type = KV_ANSWER_ARRAY, .number = call->count });
-    while (kv_call_next(call, &offset, &hash))
+    answer_put(answer, &(struct kv_answer){ .type = KV_ANSWER_ARRAY, .number = op->count });
+    while (kv_op_next(op, &offset, &hash))
         answer_put(answer,
                    &(struct kv_answer){ .type = KV_ANSWER_NUMBER,
                                         .number = scripts_find(interpreter, &hash, &source) });
@@ -151,7 +149,7 @@ enum client_verdict node_tell_error(struct client *client, const struct request 
 enum client_verdict node_take_scripts(struct node *node, struct client *client,
                                       const struct request *request)
 {
-    const struct kv_call *call = &request->call;
+    const struct kv_op *op = &request->op;
     struct buffer answer = { 0 };
     struct kv_argument source;
     size_t offset = 0;
@@ -159,9 +157,9 @@ enum client_verdict node_take_scripts(struct node *node, struct client *client,
     if (client_outstanding(client) != 0)
         return CLIENT_LATER;
     node_make_interpreter(node);
-    if ((int)call->opcode == SCRIPT_EXISTS) {
-        tell_known(node->scripts.interpreter, call, &answer);
-    } else if ((int)call->opcode == SCRIPT_LOAD && kv_call_next(call, &offset, &source)) {
+    if ((int)op->opcode == SCRIPT_EXISTS) {
+        tell_known(node->scripts.interpreter, op, &answer);
+    } else if ((int)op->opcode == SCRIPT_LOAD && kv_op_next(op, &offset, &source)) {
         load(node->scripts.interpreter, &source, &answer);
     } else {
         scripts_forget(node->scripts.interpreter);
