@@ -90,7 +90,7 @@ struct kv_limits {
     /* Whether the log has feature level 5. Below it, changes are not bounded by KV_WORK_MAX, but
      * KV_OP_LINSERT and KV_OP_LREM fail in a long list. */
     bool is_level_5;
-    uint64_t answer_max; /* this node refuses a read if its answer may have more bytes */
+    uint64_t reply_max; /* this node refuses a read if its answer may have more bytes */
 };
 void kv_set_limits(struct kv *kv, const struct kv_limits *limits);
 
@@ -171,7 +171,7 @@ struct kv_stats {
 void kv_stats(const struct kv *kv, struct kv_stats *stats); /* O(1) */
 
 /* Whether there are dead keys to free. If so, the leader appends another clock entry. */
-bool kv_has_dead(const struct kv *kv);
+bool kv_has_expired(const struct kv *kv);
 
 /* Saving hands out all items as they are at one moment, in slices, while the store goes on being
  * written. It copies only those pages of large collections that are changed meanwhile. Answers and

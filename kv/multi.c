@@ -24,11 +24,11 @@ static bool is_proper_inner(const struct kv_argument *argument, const struct kv_
 {
     struct kv_op inner;
 
-    return job_parse(argument->bytes, argument->size, &inner) && inner.opcode != KV_OP_MULTI &&
+    return op_parse(argument->bytes, argument->size, &inner) && inner.opcode != KV_OP_MULTI &&
            kv_op_check(&inner, breath);
 }
 
-bool job_together_is_proper(const struct kv_op *op, const struct kv_breath *breath)
+bool op_multi_is_valid(const struct kv_op *op, const struct kv_breath *breath)
 {
     struct kv_argument argument;
     size_t offset = 0, due = KV_BREATH_BYTES;
@@ -42,14 +42,14 @@ bool job_together_is_proper(const struct kv_op *op, const struct kv_breath *brea
     while (kv_op_next(op, &offset, &argument)) {
         if (!is_proper_inner(&argument, breath))
             return false;
-        job_breathe_at(breath, offset, &due);
+        op_breathe_at(breath, offset, &due);
     }
     return true;
 }
 
 /* -- The calls within it ----------------------------------------------------------------------- */
 
-bool job_next_watched(const struct kv_op *op, struct watched *watched)
+bool op_next_watched(const struct kv_op *op, struct watched *watched)
 {
     struct kv_argument version = { 0 };
 
@@ -63,7 +63,7 @@ bool job_next_watched(const struct kv_op *op, struct watched *watched)
     return true;
 }
 
-void job_together_start(const struct kv_op *op, size_t *offset)
+void op_multi_start(const struct kv_op *op, size_t *offset)
 {
     struct kv_argument skipped;
 
@@ -72,10 +72,10 @@ void job_together_start(const struct kv_op *op, size_t *offset)
         (void)kv_op_next(op, offset, &skipped);
 }
 
-bool job_together_next(const struct kv_op *op, size_t *offset, struct kv_op *inner)
+bool op_multi_next(const struct kv_op *op, size_t *offset, struct kv_op *inner)
 {
     struct kv_argument argument;
-    return kv_op_next(op, offset, &argument) && job_parse(argument.bytes, argument.size, inner);
+    return kv_op_next(op, offset, &argument) && op_parse(argument.bytes, argument.size, inner);
 }
 
 uint32_t kv_op_argument_count(const struct kv_op *op)
@@ -86,19 +86,19 @@ uint32_t kv_op_argument_count(const struct kv_op *op)
 
     if (op->opcode != KV_OP_MULTI)
         return words;
-    job_together_start(op, &offset);
-    while (job_together_next(op, &offset, &inner))
+    op_multi_start(op, &offset);
+    while (op_multi_next(op, &offset, &inner))
         words += inner.count;
     return words;
 }
 
-bool job_together_changes(const struct kv_op *op)
+bool op_multi_changes(const struct kv_op *op)
 {
     struct kv_op inner;
     size_t offset;
 
-    job_together_start(op, &offset);
-    while (job_together_next(op, &offset, &inner))
+    op_multi_start(op, &offset);
+    while (op_multi_next(op, &offset, &inner))
         if (kv_op_is_write(&inner))
             return true;
     return false;
@@ -108,53 +108,53 @@ bool job_together_changes(const struct kv_op *op)
 
 /* Whether every watched key has the expected version. Answers with the start of an array, or with a
  * null array if a version differs. */
-static bool begin(const struct kv *kv, const struct job *job, size_t *offset)
+static bool begin(const struct kv *kv, const struct op_context *ctx, size_t *offset)
 {
-    const struct kv_op *op = job->op;
+    const struct kv_op *op = ctx->op;
     struct watched watched = { 0 };
     struct found found;
 
-    while (job_next_watched(op, &watched)) {
-        (void)job_find(kv_database(kv, watched.database), &watched.key, &found);
+    while (op_next_watched(op, &watched)) {
+        (void)op_find(kv_database(kv, watched.database), &watched.key, &found);
         if (found.item.version != watched.version) {
-            job_tell(job, KV_ANSWER_NULL_ARRAY);
+            op_reply_plain(ctx, KV_REPLY_NULL_ARRAY);
             return false;
         }
     }
     *offset = watched.offset;
-    job_tell_array(job, op->count - 2 * (uint32_t)op->numbers[0]);
+    op_reply_array(ctx, op->count - 2 * (uint32_t)op->numbers[0]);
     return true;
 }
 
-void job_together(struct kv *kv, const struct job *job)
+void op_multi(struct kv *kv, const struct op_context *ctx)
 {
     struct kv_op inner;
     size_t offset;
 
-    if (!begin(kv, job, &offset))
+    if (!begin(kv, ctx, &offset))
         return;
-    while (job_together_next(job->op, &offset, &inner)) {
-        kv_op_apply(kv, &inner, job->listener);
+    while (op_multi_next(ctx->op, &offset, &inner)) {
+        kv_op_apply(kv, &inner, ctx->listener);
         kv_step(kv, 0);
     }
 }
 
 /* It has the bounds of an entry, but is no part of one. */
-void job_together_read(const struct kv *kv, const struct job *job)
+void op_multi_read(const struct kv *kv, const struct op_context *ctx)
 {
     struct store *store = kv->store;
     const uint64_t of_entry = store->read_work;
     struct kv_op inner;
     size_t offset;
 
-    if (!begin(kv, job, &offset))
+    if (!begin(kv, ctx, &offset))
         return;
-    const struct kv_listener counting = told_begin(store, job->listener);
+    const struct kv_listener counting = reply_count_begin(store, ctx->listener);
     store->read_work = 0;
-    while (job_together_next(job->op, &offset, &inner)) {
-        kv_ask(kv, &inner, job->clock_ms, &counting);
+    while (op_multi_next(ctx->op, &offset, &inner)) {
+        kv_ask(kv, &inner, ctx->clock_ms, &counting);
         kv_step(kv, 0);
     }
     store->read_work = of_entry;
-    told_end(store);
+    reply_count_end(store);
 }

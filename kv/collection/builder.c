@@ -19,7 +19,7 @@ void builder_start(struct builder *builder, struct pages *pages, struct memory *
     builder->collection.is_large = true;
     builder->memory = memory;
     builder->left = count;
-    if (type != KV_TYPE_SORTED_SET)
+    if (type != KV_TYPE_ZSET)
         return;
     while (builder->bucket_bits < BUCKET_BITS_MAX &&
            count >> builder->bucket_bits > BUCKET_ELEMENTS)

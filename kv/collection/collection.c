@@ -63,7 +63,7 @@ static void to_strings(enum kv_type type, const struct element *element, struct 
 {
     strings->list[0] = element->name;
     strings->list[1] = element->value;
-    if (type == KV_TYPE_SORTED_SET) {
+    if (type == KV_TYPE_ZSET) {
         bytes_store(strings->score, 8, key_of_score(element->score));
         strings->list[1] = (struct kv_argument){ strings->score, 8 };
     }
@@ -77,7 +77,7 @@ static uint32_t read_element(const struct collection *collection, const uint8_t 
 
     *element = (struct element){ .score = 0 };
     string_read(tree->pages, bytes, &element->name);
-    if (collection->type == KV_TYPE_SORTED_SET)
+    if (collection->type == KV_TYPE_ZSET)
         element->score = score_of_key(bytes_load(bytes + size + 1, 8));
     else if (tree->strings == 2)
         string_read(tree->pages, bytes + size, &element->value);
@@ -177,7 +177,7 @@ uint64_t collection_memory(const struct pages *pages, const struct collection_va
             (uint64_t)root.elements.count * (value->type == KV_TYPE_HASH ? 2 : 1);
         memory += strings * LONG_STRING_BYTES < bytes / 2 ? strings * LONG_STRING_BYTES : bytes / 2;
     }
-    return value->type == KV_TYPE_SORTED_SET ? 2 * memory : memory;
+    return value->type == KV_TYPE_ZSET ? 2 * memory : memory;
 }
 
 void collection_hold(struct pages *pages, const struct collection_value *value)
@@ -212,7 +212,7 @@ void collection_open(struct collection *collection, struct pages *pages,
     static const enum tree_order orders[] = { [KV_TYPE_LIST] = BY_PLACE,
                                               [KV_TYPE_SET] = BY_NAME,
                                               [KV_TYPE_HASH] = BY_NAME,
-                                              [KV_TYPE_SORTED_SET] = BY_SCORE,
+                                              [KV_TYPE_ZSET] = BY_SCORE,
                                               [KV_TYPE_STREAM] = BY_BYTES };
     struct root root = root_of(value);
 
@@ -237,7 +237,7 @@ struct collection_value collection_value(struct collection *collection)
         const struct root root = { collection->elements.root, collection->elements.longest,
                                    collection->index.root, collection->swept };
         value.bytes = collection->room;
-        value.size = collection->type == KV_TYPE_SORTED_SET ? sizeof(root) : SHORT_ROOT_SIZE;
+        value.size = collection->type == KV_TYPE_ZSET ? sizeof(root) : SHORT_ROOT_SIZE;
         memcpy(collection->room, &root, value.size);
     }
     return value;
@@ -283,7 +283,7 @@ uint32_t collection_copied_max(const struct collection *collection)
     const struct tree *tree = &collection->elements;
     if (tree->root.page == 0)
         return 0;
-    uint32_t trees = collection->type == KV_TYPE_SORTED_SET ? 2 : 1;
+    uint32_t trees = collection->type == KV_TYPE_ZSET ? 2 : 1;
     return (page_at(tree->pages, tree->root.page)->level + 2u) * SLAB_BLOCK_MAX * trees;
 }
 
@@ -324,7 +324,7 @@ static bool packed_put(struct collection *collection, const struct span *span,
         COLLECTION_PACKED_MAX)
         return false;
     element_encode(collection->type, element, added.bytes);
-    if (collection->type == KV_TYPE_SORTED_SET || collection->type == KV_TYPE_STREAM) {
+    if (collection->type == KV_TYPE_ZSET || collection->type == KV_TYPE_STREAM) {
         struct element copy;
         packed_replace(collection, span, &nothing);
         (void)read_element(collection, added.bytes, &copy);
@@ -364,7 +364,7 @@ static bool is_stale(const struct collection *collection, const struct element *
 /* The tree that finds names. */
 static const struct tree *by_name(const struct collection *collection)
 {
-    return collection->type == KV_TYPE_SORTED_SET ? &collection->index : &collection->elements;
+    return collection->type == KV_TYPE_ZSET ? &collection->index : &collection->elements;
 }
 
 static void remove_member(struct collection *collection, const struct element *member)
@@ -402,7 +402,7 @@ static void put_member(struct collection *collection, const struct lookup *looku
 /* Of two elements with the same name. */
 static bool is_same(enum kv_type type, const struct element *a, const struct element *b)
 {
-    if (type == KV_TYPE_SORTED_SET)
+    if (type == KV_TYPE_ZSET)
         return a->score == b->score;
     return strings_of(type) == 1 ||
            (a->value.size == b->value.size && tree_compare_names(&a->value, &b->value) == 0);
@@ -426,7 +426,7 @@ static void put_large(struct collection *collection, const struct lookup *lookup
     if (lookup->is_there && is_same(collection->type, &lookup->old, element))
         return;
     to_strings(collection->type, element, &strings);
-    if (collection->type == KV_TYPE_SORTED_SET) {
+    if (collection->type == KV_TYPE_ZSET) {
         put_member(collection, lookup, &strings);
     } else {
         tree_write(&collection->elements, strings.list, &added);
@@ -533,7 +533,7 @@ static void finish(struct collection *collection)
         return;
     if (collection_bytes(collection) < COLLECTION_PACKED_MIN)
         make_packed(collection);
-    else if (collection->type == KV_TYPE_SORTED_SET)
+    else if (collection->type == KV_TYPE_ZSET)
         sweep_index(collection);
 }
 
@@ -599,7 +599,7 @@ bool collection_remove(struct collection *collection, const struct kv_argument *
         packed_replace(collection, &(struct span){ lookup.from, lookup.to }, &nothing);
         return is_there;
     }
-    const bool is_sorted = collection->type == KV_TYPE_SORTED_SET;
+    const bool is_sorted = collection->type == KV_TYPE_ZSET;
     if (is_sorted && is_there)
         remove_member(collection, &lookup.old);
     if (lookup.found != NULL)
@@ -640,7 +640,7 @@ void collection_cut(struct collection *collection, uint32_t from, uint32_t count
         packed_replace(collection, &span, &nothing);
         return;
     }
-    if (collection->type == KV_TYPE_SORTED_SET && count <= CUT_NOW)
+    if (collection->type == KV_TYPE_ZSET && count <= CUT_NOW)
         cut_from_index(collection, from, count);
     tree_replace(&collection->elements, from, count, NULL);
     finish(collection);
@@ -800,8 +800,8 @@ uint32_t element_decode(enum kv_type type, const uint8_t *bytes, size_t size,
     }
     *element = (struct element){ .name = strings[0], .value = strings[1] };
     if (type == KV_TYPE_STREAM)
-        return stream_is_proper(element) ? used : 0;
-    if (type != KV_TYPE_SORTED_SET)
+        return stream_is_valid(element) ? used : 0;
+    if (type != KV_TYPE_ZSET)
         return used;
     if (strings[1].size != 8)
         return 0;
@@ -810,7 +810,7 @@ uint32_t element_decode(enum kv_type type, const uint8_t *bytes, size_t size,
     return element->score == element->score && key_of_score(element->score) == key ? used : 0;
 }
 
-bool collection_is_proper(const struct collection_value *value)
+bool collection_is_valid(const struct collection_value *value)
 {
     struct element element;
     uint32_t one;

@@ -224,4 +224,4 @@ uint32_t element_decode(enum kv_type type, const uint8_t *bytes, size_t size,
                         struct element *element);
 
 /* Whether a packed value from a file can be opened. Two equal names are not noticed. */
-bool collection_is_proper(const struct collection_value *value);
+bool collection_is_valid(const struct collection_value *value);

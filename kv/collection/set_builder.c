@@ -133,7 +133,7 @@ static uint64_t join(struct members *members, enum kv_aggregate how)
             members->list[kept++] = members->list[i];
             last = next;
             size += here;
-        } else if (members->type == KV_TYPE_SORTED_SET) {
+        } else if (members->type == KV_TYPE_ZSET) {
             last.score = score_join(how, last.score, next.score);
             element_encode(members->type, &last, members->list[i].packed);
             last.name = next.name;
@@ -183,7 +183,7 @@ static void sort_by_score(struct members *members, const struct tree *tree)
 
 void members_end(struct members *members, enum kv_aggregate how, struct collection *set)
 {
-    const bool is_sorted = members->type == KV_TYPE_SORTED_SET;
+    const bool is_sorted = members->type == KV_TYPE_ZSET;
 
     collection_open(set, members->pages,
                     &(struct collection_value){ members->type, false, (const uint8_t *)"", 0 });

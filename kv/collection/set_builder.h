@@ -1,6 +1,6 @@
 /* Makes a set or a sorted set of members that come in any order, some of them several times.
  *
- *     members_start(&members, pages, KV_TYPE_SORTED_SET, &room);
+ *     members_start(&members, pages, KV_TYPE_ZSET, &room);
  *     members_add(&members, &element);                     for each; a list is not told apart
  *     members_end(&members, KV_TAKE_SUM, &set);
  *

@@ -52,7 +52,7 @@ static bool has_numbers(const struct kv_argument *bytes, uint32_t count, bool is
     return (used > 0 || count == 0) && bytes->size - used <= (is_named ? KV_GROUP_NAME_MAX : 0);
 }
 
-bool stream_is_proper(const struct element *element)
+bool stream_is_valid(const struct element *element)
 {
     static const struct {
         uint8_t numbers, values; /* in the name, after the first byte; and in the value */

@@ -48,4 +48,4 @@ uint32_t stream_put(const uint64_t *numbers, uint32_t count, uint8_t *bytes);
 uint32_t stream_take(const struct kv_argument *bytes, uint64_t *numbers, uint32_t count);
 
 /* Whether an element from a file can be one of a stream. It may still contradict others. */
-bool stream_is_proper(const struct element *element);
+bool stream_is_valid(const struct element *element);

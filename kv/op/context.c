@@ -5,69 +5,69 @@
 
 #include "kv/op/work.h"
 
-void job_arguments(const struct job *job, struct kv_argument *arguments, uint32_t count)
+void op_arguments(const struct op_context *ctx, struct kv_argument *arguments, uint32_t count)
 {
     size_t offset = 0;
-    assert(count <= job->op->count);
+    assert(count <= ctx->op->count);
     for (uint32_t i = 0; i < count; i++)
-        (void)kv_op_next(job->op, &offset, &arguments[i]);
+        (void)kv_op_next(ctx->op, &offset, &arguments[i]);
 }
 
-void job_tell_answer(const struct job *job, const struct kv_answer *answer)
+void op_reply(const struct op_context *ctx, const struct kv_reply *reply)
 {
-    if (job->listener != NULL)
-        job->listener->tell(job->listener->context, answer);
+    if (ctx->listener != NULL)
+        ctx->listener->tell(ctx->listener->context, reply);
 }
 
-void job_tell(const struct job *job, enum kv_answer_type type)
+void op_reply_plain(const struct op_context *ctx, enum kv_reply_type type)
 {
-    const struct kv_answer answer = { .type = type };
-    job_tell_answer(job, &answer);
+    const struct kv_reply reply = { .type = type };
+    op_reply(ctx, &reply);
 }
 
-void job_tell_number(const struct job *job, int64_t number)
+void op_reply_number(const struct op_context *ctx, int64_t number)
 {
-    const struct kv_answer answer = { .type = KV_ANSWER_NUMBER, .number = number };
-    job_tell_answer(job, &answer);
+    const struct kv_reply reply = { .type = KV_REPLY_NUMBER, .number = number };
+    op_reply(ctx, &reply);
 }
 
-void job_tell_array(const struct job *job, uint32_t count)
+void op_reply_array(const struct op_context *ctx, uint32_t count)
 {
-    const struct kv_answer answer = { .type = KV_ANSWER_ARRAY, .number = count };
-    job_tell_answer(job, &answer);
+    const struct kv_reply reply = { .type = KV_REPLY_ARRAY, .number = count };
+    op_reply(ctx, &reply);
 }
 
-void job_tell_bytes(const struct job *job, const uint8_t *bytes, uint32_t size)
+void op_reply_bytes(const struct op_context *ctx, const uint8_t *bytes, uint32_t size)
 {
-    const struct kv_answer answer = { .type = KV_ANSWER_BYTES, .bytes = bytes, .size = size };
-    job_tell_answer(job, &answer);
+    const struct kv_reply reply = { .type = KV_REPLY_BYTES, .bytes = bytes, .size = size };
+    op_reply(ctx, &reply);
 }
 
-void job_tell_word(const struct job *job, const char *word)
+void op_reply_word(const struct op_context *ctx, const char *word)
 {
-    const struct kv_answer answer = {
-        .type = KV_ANSWER_WORD,
+    const struct kv_reply reply = {
+        .type = KV_REPLY_STATUS,
         .bytes = (const uint8_t *)word,
         .size = (uint32_t)strlen(word),
     };
-    job_tell_answer(job, &answer);
+    op_reply(ctx, &reply);
 }
 
-void job_tell_error(const struct job *job, enum kv_error error)
+void op_reply_error(const struct op_context *ctx, enum kv_error error)
 {
-    const struct kv_answer answer = { .type = KV_ANSWER_ERROR, .error = error };
-    job_tell_answer(job, &answer);
+    const struct kv_reply reply = { .type = KV_REPLY_ERROR, .error = error };
+    op_reply(ctx, &reply);
 }
 
-void job_tell_value(const struct job *job, const struct kv_item *item)
+void op_reply_value(const struct op_context *ctx, const struct kv_item *item)
 {
-    const struct kv_answer answer = {
-        .type = KV_ANSWER_BYTES,
+    const struct kv_reply reply = {
+        .type = KV_REPLY_BYTES,
         .bytes = item->value,
         .size = item->value_size,
         .keeper = item->keeper,
     };
-    job_tell_answer(job, &answer);
+    op_reply(ctx, &reply);
 }
 
 /* Gets the item at `found->place`. Returns false if there is none or it is dead. */
@@ -88,29 +88,29 @@ static bool look(const struct kv *kv, struct found *found)
     return false;
 }
 
-bool job_find(const struct kv *kv, const struct kv_argument *key, struct found *found)
+bool op_find(const struct kv *kv, const struct kv_argument *key, struct found *found)
 {
     kv_step(kv, key->size);
     found->place = kv_find_place(kv, key->bytes, key->size);
     return look(kv, found);
 }
 
-struct place job_first_place(const struct kv *kv, const struct job *job)
+struct place op_first_place(const struct kv *kv, const struct op_context *ctx)
 {
     struct kv_argument key = { 0 };
 
-    job_arguments(job, &key, 1);
-    return kv_find_key(kv, &(struct kv_key){ key.bytes, key.size, job->op->database, job->op->slot,
-                                             job->op->key_hash });
+    op_arguments(ctx, &key, 1);
+    return kv_find_key(kv, &(struct kv_key){ key.bytes, key.size, ctx->op->database, ctx->op->slot,
+                                             ctx->op->key_hash });
 }
 
-bool job_find_first(const struct kv *kv, const struct job *job, struct found *found)
+bool op_find_first(const struct kv *kv, const struct op_context *ctx, struct found *found)
 {
-    if (job->first != NULL) {
-        *found = *job->first;
+    if (ctx->first != NULL) {
+        *found = *ctx->first;
         return found->item.version != 0;
     }
-    found->place = job_first_place(kv, job);
+    found->place = op_first_place(kv, ctx);
     return look(kv, found);
 }
 
@@ -129,8 +129,8 @@ static void prefetch(const struct kv *kv, const struct kv_op *op, uint32_t group
         kv_prefetch_growth(kv, keys, count);
 }
 
-bool job_next_key(const struct kv *kv, const struct kv_op *op, uint32_t group, struct keys *keys,
-                  struct kv_argument *key)
+bool op_next_key(const struct kv *kv, const struct kv_op *op, uint32_t group, struct keys *keys,
+                 struct kv_argument *key)
 {
     if (keys->count++ % KV_PREFETCH_MAX == 0)
         prefetch(kv, op, group, keys->offset);
@@ -139,7 +139,7 @@ bool job_next_key(const struct kv *kv, const struct kv_op *op, uint32_t group, s
 
 /* These are Redis's rules. A position before the start counts as the start, so 0 to -100 of "abc"
  * is "a". But -100 to -200 is empty if `is_strict`. */
-struct range job_range(const struct kv_op *op, uint64_t total, bool is_strict)
+struct range op_range(const struct kv_op *op, uint64_t total, bool is_strict)
 {
     int64_t size = (int64_t)total; /* at most the bits of a value: cannot overflow */
     int64_t from = op->numbers[0], to = op->numbers[1];
@@ -156,22 +156,23 @@ struct range job_range(const struct kv_op *op, uint64_t total, bool is_strict)
     return (struct range){ (uint64_t)from, (uint64_t)(to - from) + 1 };
 }
 
-bool job_is_too_long(const struct job *job, uint64_t size)
+bool op_is_too_long(const struct op_context *ctx, uint64_t size)
 {
-    if (size <= job->op->value_max)
+    if (size <= ctx->op->value_max)
         return false;
-    job_tell_error(job, KV_TOO_LONG);
+    op_reply_error(ctx, KV_TOO_LONG);
     return true;
 }
 
-bool job_may_stretch(const struct kv *kv, const struct job *job, uint64_t old_size, uint64_t size)
+bool op_may_stretch(const struct kv *kv, const struct op_context *ctx, uint64_t old_size,
+                    uint64_t size)
 {
-    const uint64_t written = job_has(job, KV_IN_PARTS) ? size - old_size : size;
+    const uint64_t written = op_has(ctx, KV_IN_PARTS) ? size - old_size : size;
 
-    return !job_is_too_long(job, size) && work_take(kv, job, written * WORK_BYTE);
+    return !op_is_too_long(ctx, size) && work_take(kv, ctx, written * WORK_BYTE);
 }
 
-void job_write(struct kv *kv, struct place *place, const struct content *content)
+void op_write(struct kv *kv, struct place *place, const struct content *content)
 {
     if (kv->store->observed != NULL)
         observe_write(kv, place);
@@ -187,10 +188,10 @@ void job_write(struct kv *kv, struct place *place, const struct content *content
 }
 
 /* Copies the value first, since items move when one is added, or gets or loses an expiry. */
-void job_write_copy(struct kv *kv, struct place *place, const struct kv_item *from,
-                    uint64_t expires_ms)
+void op_write_copy(struct kv *kv, struct place *place, const struct kv_item *from,
+                   uint64_t expires_ms)
 {
-    uint8_t *value = job_scratch(kv, from->value_size);
+    uint8_t *value = op_scratch(kv, from->value_size);
     const struct collection_value collection = kv_collection_of(from);
     struct kv_item item = *from;
 
@@ -206,22 +207,22 @@ void job_write_copy(struct kv *kv, struct place *place, const struct kv_item *fr
     item.expires_ms = expires_ms;
     item.in_parts = false;
     kv_write_item(kv, place, &item);
-    job_scratch_release(kv, value, from->value_size);
+    op_scratch_release(kv, value, from->value_size);
 }
 
-void job_remove(struct kv *kv, struct place *place)
+void op_remove(struct kv *kv, struct place *place)
 {
     if (kv->store->observed != NULL)
         observe_removal(kv, place);
     kv_remove_key(kv, place);
 }
 
-uint8_t *job_scratch(struct kv *kv, size_t size)
+uint8_t *op_scratch(struct kv *kv, size_t size)
 {
     return (uint8_t *)memory_alloc(&kv->memory, size + (size == 0));
 }
 
-void job_scratch_release(struct kv *kv, uint8_t *bytes, size_t size)
+void op_scratch_release(struct kv *kv, uint8_t *bytes, size_t size)
 {
     memory_release(&kv->memory, bytes, size + (size == 0));
 }
@@ -235,18 +236,18 @@ static void change_in_place(struct kv *kv, struct found *old, const struct item_
     kv_change_item(kv, &old->place, &change);
 }
 
-uint32_t job_write_part(struct kv *kv, const struct job *job, struct found *old, uint64_t offset,
-                        const struct kv_argument *bytes)
+uint32_t op_write_part(struct kv *kv, const struct op_context *ctx, struct found *old,
+                       uint64_t offset, const struct kv_argument *bytes)
 {
     const uint32_t old_size = old->item.value_size;
     uint64_t size = offset + bytes->size > old_size ? offset + bytes->size : old_size;
 
-    if (job_has(job, KV_IN_PARTS) && old_size > PART_SIZE) {
+    if (op_has(ctx, KV_IN_PARTS) && old_size > PART_SIZE) {
         const struct item_change value = { bytes->bytes, offset, bytes->size, (uint32_t)size };
         change_in_place(kv, old, &value, old->item.expires_ms);
         return (uint32_t)size;
     }
-    uint8_t *value = job_scratch(kv, size);
+    uint8_t *value = op_scratch(kv, size);
     if (old_size > 0)
         memcpy(value, old->item.value, old_size);
     memset(value + old_size, 0, size - old_size);
@@ -254,17 +255,17 @@ uint32_t job_write_part(struct kv *kv, const struct job *job, struct found *old,
         memcpy(value + offset, bytes->bytes, bytes->size);
     kv_step(kv, size);
     const struct content content = { value, (uint32_t)size, old->item.expires_ms };
-    job_write(kv, &old->place, &content);
-    job_scratch_release(kv, value, size);
+    op_write(kv, &old->place, &content);
+    op_scratch_release(kv, value, size);
     return (uint32_t)size;
 }
 
-void job_write_expiry(struct kv *kv, struct found *found, uint64_t expires_ms)
+void op_write_expiry(struct kv *kv, struct found *found, uint64_t expires_ms)
 {
     const struct item_change same = { .value_size = found->item.value_size };
 
     if (found->item.value_size > PART_SIZE)
         change_in_place(kv, found, &same, expires_ms);
     else
-        job_write_copy(kv, &found->place, &found->item, expires_ms);
+        op_write_copy(kv, &found->place, &found->item, expires_ms);
 }

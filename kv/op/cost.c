@@ -9,7 +9,7 @@
  * Calls under way may also bring elements to a key: by RENAME, COPY, SUNIONSTORE and the like. Each
  * such element is now in a key that one of them names, or is added by one. So a key then holds no
  * more than it has, and the sums of their `collection` and `added`. These are weights: the bytes of
- * the elements, and JOB_WEIGHT_BYTES for each. Such a bound may be far too high, so it is a reason
+ * the elements, and OP_WEIGHT_BYTES for each. Such a bound may be far too high, so it is a reason
  * to wait for those calls, and never to refuse. */
 #include "kv/base/decimal.h"
 #include "kv/op/work.h"
@@ -22,13 +22,13 @@
 /* The same of an expiry alone. */
 #define EXPIRY_BYTES 32u
 /* The size of an answer with an element, besides its bytes: a pair, a name, a value. */
-#define ELEMENT_TOLD (3 * JOB_ANSWER_BYTES)
+#define ELEMENT_TOLD (3 * OP_REPLY_BYTES)
 /* If no answer with some elements is longer than this, their collection is not looked up. */
 #define SMALL_TOLD 1024u
 /* The work of KV_OP_LCS, and the size of its answer: up to 512 matches with 8 answers each
  * (kv/types/lcs.c). */
 #define COMMON_WORK (1u << 20)
-#define COMMON_TOLD_MAX (512 * 8 * JOB_ANSWER_BYTES)
+#define COMMON_TOLD_MAX (512 * 8 * OP_REPLY_BYTES)
 /* Pages take less than this times the size of their elements: a sorted set has each one twice. */
 #define PAGES_FACTOR 4u
 /* The tables of a database. */
@@ -52,7 +52,7 @@ static uint64_t smaller(uint64_t a, uint64_t b)
 static uint64_t size_now(const struct estimate *estimate, const struct kv_argument *key)
 {
     struct found found;
-    (void)job_find(estimate->kv, key, &found);
+    (void)op_find(estimate->kv, key, &found);
     return found.item.value_size;
 }
 
@@ -77,7 +77,7 @@ static void adds_element(const struct estimate *estimate, uint64_t size)
 
 static void tells(const struct estimate *estimate, uint64_t size)
 {
-    estimate->cost->told += size + JOB_ANSWER_BYTES;
+    estimate->cost->told += size + OP_REPLY_BYTES;
 }
 
 /* -- A function for each kind of call ---------------------------------------------------------- */
@@ -134,8 +134,8 @@ void cost_set_bit(const struct estimate *estimate)
 
 void cost_change_fields(const struct estimate *estimate)
 {
-    stretches(estimate, job_fields_end(estimate->op));
-    estimate->cost->told += (uint64_t)estimate->op->count * JOB_ANSWER_BYTES;
+    stretches(estimate, op_fields_end(estimate->op));
+    estimate->cost->told += (uint64_t)estimate->op->count * OP_REPLY_BYTES;
 }
 
 /* Numbers and their sums are short. A long value is not a number, and does not change. */
@@ -154,7 +154,7 @@ static bool may_add_expiry(const struct estimate *estimate)
     if (estimate->op->numbers[0] <= 0)
         return false;
     return !estimate->in_flight.is_exact ||
-           (job_find(estimate->kv, &estimate->key, &found) && found.item.expires_ms == 0);
+           (op_find(estimate->kv, &estimate->key, &found) && found.item.expires_ms == 0);
 }
 
 /* A long value stays where it is. To let keys expire is a way to make room. */
@@ -181,7 +181,7 @@ void cost_get_expire(const struct estimate *estimate)
 /* An element has a byte at least. */
 static uint64_t weight_of_bytes(uint64_t bytes)
 {
-    return bytes * (1 + JOB_WEIGHT_BYTES);
+    return bytes * (1 + OP_WEIGHT_BYTES);
 }
 
 static uint64_t weight_of(const struct kv_item *item)
@@ -190,7 +190,7 @@ static uint64_t weight_of(const struct kv_item *item)
     const struct collection_sums sums = collection_sums(&value);
 
     if (item->is_large)
-        return sums.bytes + (uint64_t)sums.count * JOB_WEIGHT_BYTES;
+        return sums.bytes + (uint64_t)sums.count * OP_WEIGHT_BYTES;
     return item->type == KV_TYPE_STRING ? 0 : weight_of_bytes(item->value_size);
 }
 
@@ -215,7 +215,7 @@ static struct kv_item passes_key(const struct estimate *estimate)
     const uint64_t size = size_then(estimate, &estimate->key);
     struct found found;
 
-    (void)job_find(estimate->kv, &estimate->key, &found);
+    (void)op_find(estimate->kv, &estimate->key, &found);
     estimate->cost->collection = weight_of(&found.item);
     estimate->cost->work = size * WORK_BYTE;
     leaves(estimate, size);
@@ -253,7 +253,7 @@ static void tells_values(const struct estimate *estimate)
 
 void cost_get(const struct estimate *estimate)
 {
-    tells(estimate, 2 * JOB_ANSWER_BYTES); /* version and time, or the array's header */
+    tells(estimate, 2 * OP_REPLY_BYTES); /* version and time, or the array's header */
     tells_values(estimate);
 }
 
@@ -292,8 +292,8 @@ static void searches(const struct estimate *estimate, uint64_t keys_max, uint64_
     uint64_t bytes = smaller(keys * estimate->kv->store->key_size_max, bytes_max);
 
     estimate->cost->work = keys * WORK_LOOK;
-    estimate->cost->told += keys * JOB_ANSWER_BYTES + bytes;
-    tells(estimate, JOB_ANSWER_BYTES); /* the cursor */
+    estimate->cost->told += keys * OP_REPLY_BYTES + bytes;
+    tells(estimate, OP_REPLY_BYTES); /* the cursor */
 }
 
 /* A scan ends after the bucket in which it has found enough. */
@@ -330,12 +330,12 @@ void cost_common(const struct estimate *estimate)
 
 void cost_numbers(const struct estimate *estimate)
 {
-    tells(estimate, (uint64_t)estimate->op->count * JOB_ANSWER_BYTES);
+    tells(estimate, (uint64_t)estimate->op->count * OP_REPLY_BYTES);
 }
 
 void cost_small(const struct estimate *estimate)
 {
-    tells(estimate, estimate->op->arguments_size + JOB_ANSWER_BYTES);
+    tells(estimate, estimate->op->arguments_size + OP_REPLY_BYTES);
 }
 
 /* Any key may have any other value afterwards. */
@@ -364,7 +364,7 @@ struct measured {
 static void open_key(const struct estimate *estimate, const struct kv_argument *key,
                      struct opened *opened)
 {
-    job_open_key(estimate->kv, &(struct job){ .op = estimate->op }, key, opened);
+    op_open_key(estimate->kv, &(struct op_context){ .op = estimate->op }, key, opened);
 }
 
 /* What each element takes in an answer besides its bytes. */
@@ -372,7 +372,7 @@ static uint64_t told_besides(const struct opened *opened)
 {
     const enum kv_type type = opened->elements.type;
 
-    return type == KV_TYPE_LIST || type == KV_TYPE_SET ? JOB_ANSWER_BYTES : ELEMENT_TOLD;
+    return type == KV_TYPE_LIST || type == KV_TYPE_SET ? OP_REPLY_BYTES : ELEMENT_TOLD;
 }
 
 static struct measured measure_opened(const struct opened *opened)
@@ -431,7 +431,7 @@ static uint64_t size_of_any(const struct estimate *estimate, const struct measur
 static uint64_t told_unknown(const struct estimate *estimate)
 {
     return estimate->in_flight.grown +
-           estimate->in_flight.collection * (ELEMENT_TOLD / JOB_WEIGHT_BYTES);
+           estimate->in_flight.collection * (ELEMENT_TOLD / OP_WEIGHT_BYTES);
 }
 
 static uint64_t told_by_any(const struct estimate *estimate, const struct measured *now,
@@ -456,8 +456,8 @@ static uint64_t size_copied(const struct estimate *estimate, uint64_t count)
 /* How many elements a call names behind its key: as pairs, or alone. */
 static uint64_t named(const struct kv_op *op)
 {
-    const enum kv_type type = job_value_type(op);
-    return type == KV_TYPE_HASH || type == KV_TYPE_SORTED_SET ? op->count / 2 : op->count - 1;
+    const enum kv_type type = op_value_type(op);
+    return type == KV_TYPE_HASH || type == KV_TYPE_ZSET ? op->count / 2 : op->count - 1;
 }
 
 /* `changed`: how many elements, at most. */
@@ -495,9 +495,9 @@ static bool switches_off(const struct estimate *estimate)
                                               sizeof KV_DEFAULT_USER - 1 };
     struct found user;
 
-    return estimate->op->count == 2 && job_is_same(&estimate->second, &off) &&
-           (job_is_same(&estimate->key, &first) ||
-            job_find(kv_database(estimate->kv, KV_USERS), &estimate->key, &user));
+    return estimate->op->count == 2 && op_is_same(&estimate->second, &off) &&
+           (op_is_same(&estimate->key, &first) ||
+            op_find(kv_database(estimate->kv, KV_USERS), &estimate->key, &user));
 }
 
 /* A user can be locked out however full the store is. Each word is compared with all that the user
@@ -515,14 +515,14 @@ void cost_users(const struct estimate *estimate)
 /* The work of what goes one by one: the consumers of a group, or what is pending at a consumer. */
 static uint64_t work_to_drop(const struct estimate *estimate)
 {
-    const struct job job = { .op = estimate->op };
+    const struct op_context ctx = { .op = estimate->op };
     struct kv_argument arguments[3]; /* key, group, consumer */
     struct consumer consumer;
     struct stream stream;
     struct group group;
 
-    job_arguments(&job, arguments, 3);
-    stream_open(estimate->kv, &job, &arguments[0], &stream);
+    op_arguments(&ctx, arguments, 3);
+    stream_open(estimate->kv, &ctx, &arguments[0], &stream);
     if (!group_find(&stream, &arguments[1], &group))
         return 0;
     if (estimate->op->numbers[0] == KV_GROUP_DESTROY)
@@ -546,7 +546,7 @@ void cost_change_group(const struct estimate *estimate)
         estimate->cost->grown = 0;
     if (action == KV_GROUP_DELETE_CONSUMER || action == KV_GROUP_DESTROY)
         estimate->cost->work = work_to_drop(estimate);
-    if (action == KV_GROUP_SET_ID && job_find(estimate->kv, &estimate->key, &found))
+    if (action == KV_GROUP_SET_ID && op_find(estimate->kv, &estimate->key, &found))
         estimate->cost->collection = weight_of(&found.item);
 }
 
@@ -589,7 +589,7 @@ void cost_all(const struct estimate *estimate)
 void cost_some(const struct estimate *estimate)
 {
     const struct kv_op *op = estimate->op;
-    const int64_t wanted = job_wanted(op);
+    const int64_t wanted = op_count_given(op);
     uint64_t count = smaller(wanted < 0 ? 0 - (uint64_t)wanted : (uint64_t)wanted, UINT32_MAX);
     uint64_t told = count * (longest_of_all(estimate) + ELEMENT_TOLD);
     struct opened opened;
@@ -641,7 +641,7 @@ static uint64_t range_max(const struct kv_op *op, uint64_t count)
 {
     const int64_t from = op->numbers[0], to = op->numbers[1];
 
-    if (job_value_type(op) == KV_TYPE_SORTED_SET && (op->options & (KV_BY_SCORE | KV_BY_NAME)))
+    if (op_value_type(op) == KV_TYPE_ZSET && (op->options & (KV_BY_SCORE | KV_BY_NAME)))
         return to < 0 ? count : smaller((uint64_t)to, count);
     if (from >= 0 && to < 0)
         return count - smaller((uint64_t)from, count);
@@ -656,22 +656,22 @@ static uint64_t told_by_range(const struct estimate *estimate, const struct kv_a
 {
     const uint64_t grown = estimate->in_flight.grown;
     struct kv_op op = *estimate->op;
-    const struct job job = { .op = &op };
+    const struct op_context ctx = { .op = &op };
     struct opened opened;
 
     open_key(estimate, key, &opened);
     const struct measured now = measure_opened(&opened);
-    const bool is_sorted = opened.elements.type == KV_TYPE_SORTED_SET;
+    const bool is_sorted = opened.elements.type == KV_TYPE_ZSET;
     if (places_stay(estimate))
-        return told_at(&opened, is_sorted ? job_members(&job, &opened.elements)
-                                          : job_places(&op, (uint32_t)now.count));
+        return told_at(&opened, is_sorted ? op_members(&ctx, &opened.elements)
+                                          : op_index_range(&op, (uint32_t)now.count));
     const uint64_t count = now.count + grown / COLLECTION_ELEMENT_BYTES;
     const uint64_t told = told_by_any(estimate, &now, range_max(&op, count));
-    if (told <= SMALL_TOLD || !is_sorted || !job_has(&job, KV_BY_SCORE))
+    if (told <= SMALL_TOLD || !is_sorted || !op_has(&ctx, KV_BY_SCORE))
         return told;
     op.numbers[0] = 0; /* without its limit */
     op.numbers[1] = -1;
-    return smaller(told, told_at(&opened, job_members(&job, &opened.elements)) + 2 * grown);
+    return smaller(told, told_at(&opened, op_members(&ctx, &opened.elements)) + 2 * grown);
 }
 
 void cost_range(const struct estimate *estimate)
@@ -711,7 +711,7 @@ void cost_pop_any(const struct estimate *estimate)
 
     while (kv_op_next(estimate->op, &offset, &one.key)) {
         cost_pop(&one);
-        tells(estimate, one.key.size + JOB_ANSWER_BYTES);
+        tells(estimate, one.key.size + OP_REPLY_BYTES);
     }
 }
 
@@ -730,9 +730,9 @@ void cost_remove_equal(const struct estimate *estimate)
 void cost_find_equal(const struct estimate *estimate)
 {
     const uint64_t count = cost_search(estimate);
-    const uint64_t wanted = (uint64_t)job_wanted(estimate->op);
+    const uint64_t wanted = (uint64_t)op_count_given(estimate->op);
 
-    tells(estimate, (wanted == 0 ? count : smaller(wanted, count)) * JOB_ANSWER_BYTES);
+    tells(estimate, (wanted == 0 ? count : smaller(wanted, count)) * OP_REPLY_BYTES);
 }
 
 /* For a call that stores a new set of these members, or of some of them. While it runs, it has a copy of
@@ -740,20 +740,20 @@ void cost_find_equal(const struct estimate *estimate)
 static void builds(const struct estimate *estimate, const struct measured *members,
                    uint32_t sources)
 {
-    const bool is_sorted = job_takes_type(estimate->op, KV_TYPE_SORTED_SET);
-    const uint64_t bytes = members->bytes + (is_sorted ? JOB_SCORE_BYTES * members->count : 0);
+    const bool is_sorted = op_takes_type(estimate->op, KV_TYPE_ZSET);
+    const uint64_t bytes = members->bytes + (is_sorted ? OP_SCORE_BYTES * members->count : 0);
     const uint64_t pages =
         bytes + (members->longest < STRING_IN_PAGE_MAX ? bytes / 7 : bytes * 2 / 3);
 
     estimate->cost->grown = bytes + 32 * members->count + (is_sorted ? 2 * pages : pages) +
                             estimate->key.size + ITEM_BYTES + copies(estimate, sources) +
-                            (uint64_t)estimate->op->count * JOB_SOURCE_BYTES;
+                            (uint64_t)estimate->op->count * OP_SOURCE_BYTES;
     if (!estimate->kv->store->limits.is_level_5) { /* nothing bounds its work later */
         const uint64_t unknown = estimate->in_flight.collection + estimate->in_flight.added;
         estimate->cost->work +=
-            work_times(estimate->op->count, unknown * (WORK_MEMBER / JOB_WEIGHT_BYTES));
+            work_times(estimate->op->count, unknown * (WORK_MEMBER / OP_WEIGHT_BYTES));
     }
-    estimate->cost->collection = bytes + JOB_WEIGHT_BYTES * members->count;
+    estimate->cost->collection = bytes + OP_WEIGHT_BYTES * members->count;
     leaves(estimate, COLLECTION_PACKED_MAX);
     tells(estimate, 0);
 }
@@ -761,13 +761,13 @@ static void builds(const struct estimate *estimate, const struct measured *membe
 /* Writes under way may move any members into the range. */
 void cost_store_range(const struct estimate *estimate)
 {
-    const struct job job = { .op = estimate->op };
+    const struct op_context ctx = { .op = estimate->op };
     struct opened source;
 
     open_key(estimate, &estimate->second, &source);
     struct measured members = measure_opened(&source);
     if (places_stay(estimate)) {
-        const struct range range = job_members(&job, &source.elements);
+        const struct range range = op_members(&ctx, &source.elements);
         members.count = range.size;
         members.bytes = size_at(&source, range);
     } else {
@@ -785,10 +785,10 @@ void cost_scan_elements(const struct estimate *estimate)
     const uint64_t all = measure(estimate, &estimate->key).told + estimate->in_flight.grown;
     const uint64_t longest = longest_of_all(estimate);
     const uint64_t told =
-        smaller(all, SCAN_BYTES_MAX + longest + UINT64_C(2) * JOB_ANSWER_BYTES * SCAN_KEYS_MAX);
+        smaller(all, SCAN_BYTES_MAX + longest + UINT64_C(2) * OP_REPLY_BYTES * SCAN_KEYS_MAX);
 
     estimate->cost->work = SCAN_KEYS_MAX * WORK_LOOK;
-    tells(estimate, told + 3 * JOB_ANSWER_BYTES); /* two arrays, and the cursor's digits */
+    tells(estimate, told + 3 * OP_REPLY_BYTES); /* two arrays, and the cursor's digits */
 }
 
 /* The sets that a call combines. With weights, the arguments are pairs. */
@@ -833,7 +833,7 @@ void cost_combine_sets(const struct estimate *estimate)
                                      : how == KV_SETS_INTERSECT ? &sets.smallest
                                                                 : &sets.first;
     const uint32_t sources = how == KV_SETS_UNITE ? sets.count : 1;
-    const uint64_t besides = op->opcode == KV_OP_SCOMBINE ? JOB_ANSWER_BYTES : ELEMENT_TOLD;
+    const uint64_t besides = op->opcode == KV_OP_SCOMBINE ? OP_REPLY_BYTES : ELEMENT_TOLD;
 
     estimate->cost->work = work_to_build(visited->count, visited->bytes) +
                            work_to_look(visited->count, visited->bytes, sets.count - sources);
@@ -847,31 +847,31 @@ void cost_combine_sets(const struct estimate *estimate)
 }
 
 /* A bound on the answer that takes no look-up; UINT64_MAX: there is none. */
-static uint64_t told_at_a_glance(const struct store *store, const struct job *job)
+static uint64_t told_at_a_glance(const struct store *store, const struct op_context *ctx)
 {
-    const uint64_t count = job->op->count + 1;
+    const uint64_t count = ctx->op->count + 1;
 
-    switch (job->op->opcode) {
+    switch (ctx->op->opcode) {
     case KV_OP_MGET:
-        return count * (store->value_size_max + JOB_ANSWER_BYTES);
+        return count * (store->value_size_max + OP_REPLY_BYTES);
     case KV_OP_HMGET:
-        return count * (store->element_size_max + JOB_ANSWER_BYTES);
+        return count * (store->element_size_max + OP_REPLY_BYTES);
     case KV_OP_HGETALL:
     case KV_OP_SMEMBERS:
     case KV_OP_LRANGE:
     case KV_OP_ZRANGE:
-        return weight_of(&job->first->item) * (ELEMENT_TOLD / JOB_WEIGHT_BYTES);
+        return weight_of(&ctx->first->item) * (ELEMENT_TOLD / OP_WEIGHT_BYTES);
     default:
         return UINT64_MAX;
     }
 }
 
-uint64_t cost_of_answer(const struct kv *kv, const struct job *job)
+uint64_t cost_of_reply(const struct kv *kv, const struct op_context *ctx)
 {
-    struct kv_cost cost = { .told = told_at_a_glance(kv->store, job) };
+    struct kv_cost cost = { .told = told_at_a_glance(kv->store, ctx) };
 
-    if (cost.told >= told_room(kv->store))
-        kv_op_cost(kv, job->op, &(struct kv_in_flight){ .is_exact = true }, &cost);
+    if (cost.told >= reply_room(kv->store))
+        kv_op_cost(kv, ctx->op, &(struct kv_in_flight){ .is_exact = true }, &cost);
     return cost.told;
 }
 
@@ -906,8 +906,8 @@ void cost_together(const struct estimate *estimate)
     uint32_t count = 0;
     size_t offset;
 
-    job_together_start(estimate->op, &offset);
-    while (!cost_is_too_long(estimate, 0) && job_together_next(estimate->op, &offset, &inner)) {
+    op_multi_start(estimate->op, &offset);
+    while (!cost_is_too_long(estimate, 0) && op_multi_next(estimate->op, &offset, &inner)) {
         if (++count % STEP_CALLS == 0)
             memory_steps(&estimate->kv->items.pages->memory, STEP_CALLS);
         const struct kv_in_flight in_flight = {

@@ -39,9 +39,9 @@ struct opcode {
     enum number numbers[2];
     uint16_t options;
     uint16_t traits;
-    job_cost *cost;
-    job_change *carry_out;                     /* NULL: the call changes nothing */
-    job_read *answer;                          /* for calls that may change nothing */
+    op_cost_fn *cost;
+    op_write_fn *carry_out;                    /* NULL: the call changes nothing */
+    op_read_fn *reply;                         /* for calls that may change nothing */
     bool (*is_proper)(const struct kv_op *op); /* further checks; or NULL */
     /* Of a key that it writes: Redis's letter for the class, and the name (kv/store/notify.h). */
     const char *event;
@@ -56,7 +56,7 @@ struct opcode {
 #define OF_STRINGS OF_TYPE(KV_TYPE_STRING)
 #define OF_LISTS OF_TYPE(KV_TYPE_LIST)
 #define OF_SETS OF_TYPE(KV_TYPE_SET)
-#define OF_SORTED OF_TYPE(KV_TYPE_SORTED_SET)
+#define OF_SORTED OF_TYPE(KV_TYPE_ZSET)
 #define OF_HASHES OF_TYPE(KV_TYPE_HASH)
 #define OF_STREAMS OF_TYPE(KV_TYPE_STREAM)
 #define OF_USERS OF_TYPE(KV_TYPE_STREAM + 1) /* the call is about users, and names no key */
@@ -120,7 +120,7 @@ static bool has_scores(const struct kv_op *op, uint32_t first)
     size_t offset = 0;
 
     for (uint32_t i = 0; kv_op_next(op, &offset, &argument); i++)
-        if (i >= first && (i - first) % 2 == 0 && (argument.size != 8 || !job_is_score(&argument)))
+        if (i >= first && (i - first) % 2 == 0 && (argument.size != 8 || !op_is_score(&argument)))
             return false;
     return true;
 }
@@ -149,7 +149,7 @@ static bool range_is_proper(const struct kv_op *op)
         if (kind == 0)
             is_proper = is_proper && argument.size == 0;
         else if (kind == KV_BY_SCORE)
-            is_proper = is_proper && argument.size == 9 && job_is_score(&argument);
+            is_proper = is_proper && argument.size == 9 && op_is_score(&argument);
         else
             is_proper = is_proper && argument.size > 0 && memchr("-+[(", argument.bytes[0], 4);
     }
@@ -233,283 +233,283 @@ static bool stream_is_called(const struct kv_op *op)
 static const struct opcode opcodes[KV_OPCODE_PLACES] = {
     /* name, level, group, keys, groups: least, most, numbers, options, traits, cost, work */
     CHANGE(SET)           = { "set", 3, 2, 1, 1, 1, { TIME }, SET_OPTIONS, MAKES_KEYS | OF_STRINGS,
-                              cost_set, .carry_out = job_set, .event = "$set" },
+                              cost_set, .carry_out = op_set, .event = "$set" },
     CHANGE(MSET)      = { "mset", 3, 2, 1, 1, MANY, { 0 }, KV_IF_ABSENT, MAKES_KEYS, cost_set,
-                              .carry_out = job_set_many, .event = "$set" },
+                              .carry_out = op_set_many, .event = "$set" },
     CHANGE(DEL)        = { "del", 3, 1, 1, 1, MANY, { 0 }, KV_WITH_OLD, OF_STRINGS, cost_delete,
-                              .carry_out = job_delete, .is_proper = delete_is_proper },
+                              .carry_out = op_delete, .is_proper = delete_is_proper },
     CHANGE(APPEND)        = { "append", 3, 2, 1, 1, 1, { 0 }, KV_IN_PARTS, MAKES_KEYS | OF_STRINGS,
-                              cost_append, .carry_out = job_append, .event = "$append" },
+                              cost_append, .carry_out = op_append, .event = "$append" },
     CHANGE(SETRANGE)     = { "setrange", 3, 2, 1, 1, 1, { COUNT }, KV_IN_PARTS,
-                              MAKES_KEYS | OF_STRINGS, cost_set_range, .carry_out = job_set_range,
+                              MAKES_KEYS | OF_STRINGS, cost_set_range, .carry_out = op_set_range,
                               .event = "$setrange" },
     CHANGE(INCRBY)           = { "incrby", 3, 1, 1, 1, 1, { ANY }, 0, MAKES_KEYS | OF_STRINGS,
-                              cost_add, .carry_out = job_add, .event = "$incrby" },
+                              cost_add, .carry_out = op_add, .event = "$incrby" },
     CHANGE(INCRBYFLOAT)   = { "incrbyfloat", 3, 2, 1, 1, 1, { 0 }, 0, MAKES_KEYS | OF_STRINGS,
-                              cost_add, .carry_out = job_add_decimal, .event = "$incrbyfloat" },
+                              cost_add, .carry_out = op_add_decimal, .event = "$incrbyfloat" },
     CHANGE(EXPIRE)        = { "expire", 3, 1, 1, 1, 1, { A_TIME }, EXPIRE_IF | TIMES, 0,
-                              cost_expire, .carry_out = job_expire, .event = "gexpire" },
+                              cost_expire, .carry_out = op_expire, .event = "gexpire" },
     CHANGE(PERSIST)       = { "persist", 3, 1, 1, 1, 1, { 0 }, 0, 0, cost_expire,
-                              .carry_out = job_persist, .event = "gpersist" },
+                              .carry_out = op_persist, .event = "gpersist" },
     CHANGE(GETEX)    = { "getex", 3, 1, 1, 1, 1, { A_TIME }, TIMES | KV_AT_NEVER, OF_STRINGS,
-                              cost_get_expire, .carry_out = job_get_expire, .event = "gexpire" },
+                              cost_get_expire, .carry_out = op_get_expire, .event = "gexpire" },
     CHANGE(RENAME)        = { "rename", 3, 2, 2, 1, 1, { 0 }, KV_IF_ABSENT, 0, cost_rename,
-                              .carry_out = job_rename, .event = "grename_to" },
+                              .carry_out = op_rename, .event = "grename_to" },
     CHANGE(COPY)          = { "copy", 3, 2, 2, 1, 1, { TO_DATABASE }, KV_IF_ABSENT | KV_TO_GIVEN,
-                              MAKES_KEYS | COPIES, cost_copy, .carry_out = job_copy,
+                              MAKES_KEYS | COPIES, cost_copy, .carry_out = op_copy,
                               .event = "gcopy_to" },
     CHANGE(SETBIT)       = { "setbit", 3, 1, 1, 1, 1, { COUNT, BIT }, KV_IN_PARTS,
-                              MAKES_KEYS | OF_STRINGS, cost_set_bit, .carry_out = job_set_bit,
+                              MAKES_KEYS | OF_STRINGS, cost_set_bit, .carry_out = op_set_bit,
                               .event = "$setbit" },
     CHANGE(FLUSHDB)         = { "flushall", 3, 1, 0, 0, 0, { BIT }, 0, 0, cost_clear,
-                              .carry_out = job_clear },
+                              .carry_out = op_clear },
     CHANGE(CAS)   = { "cas", 3, 2, 1, 1, 1, { TIME, COUNT }, TIMES, MAKES_KEYS, cost_set,
-                              .carry_out = job_set_version, .event = "$set" },
+                              .carry_out = op_set_version, .event = "$set" },
     CHANGE(MULTI)      = { "exec", 3, 1, 0, 0, MANY, { COUNT }, 0, TELLS_MUCH, cost_together,
-                              .carry_out = job_together, .answer = job_together_read },
+                              .carry_out = op_multi, .reply = op_multi_read },
     CHANGE(SET_UNIX_TIME) = { NULL, 3, 1, 0, 0, 0, { ANY }, 0, 0, cost_small,
-                              .carry_out = job_set_unix_time },
+                              .carry_out = op_set_unix_time },
     CHANGE(BITOP)  = { "bitop", 3, 1, 1, 2, MANY, { CHOICE }, 0,
                               MAKES_KEYS | COPIES | TO_ANY | OF_STRINGS, cost_combine,
-                              .carry_out = job_combine_bits, .is_proper = combination_is_proper,
+                              .carry_out = op_combine_bits, .is_proper = combination_is_proper,
                               .event = "$set" },
     CHANGE(BITFIELD) = { "bitfield", 3, 1, 1, 0, MANY, { 0 }, KV_IN_PARTS,
                               MAKES_KEYS | AFTER_KEY | OF_STRINGS, cost_change_fields,
-                              .carry_out = job_change_fields, .is_proper = job_fields_are_proper,
+                              .carry_out = op_change_fields, .is_proper = op_fields_are_valid,
                               .event = "$setbit" },
     CHANGE(MOVE)          = { "move", 4, 2, 2, 1, 1, { DATABASE }, 0, 0, cost_rename,
-                              .carry_out = job_move, .event = "gmove_to" },
+                              .carry_out = op_move, .event = "gmove_to" },
     CHANGE(SWAPDB)          = { "swapdb", 4, 1, 0, 0, 0, { DATABASE, DATABASE }, 0, 0, cost_swap,
-                              .carry_out = job_swap },
+                              .carry_out = op_swap },
     CHANGE(PUBLISH)       = { "publish", 4, 2, 0, 1, 1, { BIT }, 0, 0, cost_small,
-                              .carry_out = job_publish, .is_proper = publish_is_proper },
+                              .carry_out = op_publish, .is_proper = publish_is_proper },
     CHANGE(HSET)          = { "hset", 4, 2, 1, 1, MANY, { 0 }, KV_IF_ABSENT | KV_AS_WORD,
                               MAKES_KEYS | AFTER_KEY | OF_HASHES, cost_put,
-                              .carry_out = job_put_elements, .event = "hhset" },
+                              .carry_out = op_put_elements, .event = "hhset" },
     CHANGE(HDEL)          = { "hdel", 4, 1, 1, 1, MANY, { 0 }, 0, AFTER_KEY | OF_HASHES,
-                              cost_remove, .carry_out = job_remove_elements, .event = "hhdel" },
+                              cost_remove, .carry_out = op_remove_elements, .event = "hhdel" },
     CHANGE(HINCRBY)       = { "hincrby", 4, 1, 1, 1, 1, { ANY }, 0,
                               MAKES_KEYS | AFTER_KEY | OF_HASHES, cost_put,
-                              .carry_out = job_add_to_field, .event = "hhincrby" },
+                              .carry_out = op_add_to_field, .event = "hhincrby" },
     CHANGE(HINCRBYFLOAT)  = { "hincrbyfloat", 4, 2, 1, 1, 1, { 0 }, 0,
                               MAKES_KEYS | AFTER_KEY | OF_HASHES, cost_put,
-                              .carry_out = job_add_decimal_to_field, .event = "hhincrbyfloat" },
+                              .carry_out = op_add_decimal_to_field, .event = "hhincrbyfloat" },
     CHANGE(SADD)          = { "sadd", 4, 1, 1, 1, MANY, { 0 }, 0, MAKES_KEYS | AFTER_KEY | OF_SETS,
-                              cost_put, .carry_out = job_put_elements, .event = "ssadd" },
+                              cost_put, .carry_out = op_put_elements, .event = "ssadd" },
     CHANGE(SREM)          = { "srem", 4, 1, 1, 1, MANY, { 0 }, 0, AFTER_KEY | OF_SETS, cost_remove,
-                              .carry_out = job_remove_elements, .event = "ssrem" },
+                              .carry_out = op_remove_elements, .event = "ssrem" },
     CHANGE(SPOP)          = { "spop", 4, 1, 1, 1, 1, { ANY, COUNT }, KV_TO_GIVEN, OF_SETS, cost_pop,
-                              .carry_out = job_pop_members, .event = "sspop" },
+                              .carry_out = op_pop_members, .event = "sspop" },
     CHANGE(SMOVE)         = { "smove", 4, 3, 2, 1, 1, { 0 }, 0, MAKES_KEYS | FROM_FIRST | OF_SETS,
-                              cost_move_member, .carry_out = job_move_member, .event = "ssadd" },
+                              cost_move_member, .carry_out = op_move_member, .event = "ssadd" },
     CHANGE(SSTORE)        = { "sinterstore", 4, 1, 1, 2, MANY, { CHOICE_OF_3 }, 0,
                               MAKES_KEYS | COPIES | TO_ANY | OF_SETS, cost_combine_sets,
-                              .carry_out = job_store_sets, .event = "ssinterstore" },
+                              .carry_out = op_store_sets, .event = "ssinterstore" },
     CHANGE(LPUSH)         = { "lpush", 4, 1, 1, 1, MANY, { TIME },
                               KV_AT_RIGHT | KV_IF_PRESENT | TIMES,
-                              MAKES_KEYS | AFTER_KEY | OF_LISTS, cost_put, .carry_out = job_push,
+                              MAKES_KEYS | AFTER_KEY | OF_LISTS, cost_put, .carry_out = op_push,
                               .event = "llpush" },
     CHANGE(LPOP)          = { "lpop", 4, 1, 1, 1, 1, { 0, COUNT }, KV_AT_RIGHT | KV_TO_GIVEN,
-                              OF_LISTS, cost_pop, .carry_out = job_pop, .event = "llpop" },
+                              OF_LISTS, cost_pop, .carry_out = op_pop, .event = "llpop" },
     CHANGE(LMPOP)         = { "lmpop", 4, 1, 1, 1, MANY, { 0, COUNT }, KV_AT_RIGHT | KV_TO_GIVEN,
-                              OF_ONE | OF_LISTS, cost_pop_any, .carry_out = job_pop_any,
+                              OF_ONE | OF_LISTS, cost_pop_any, .carry_out = op_pop_any,
                               .event = "llpop" },
     CHANGE(LMOVE)         = { "lmove", 4, 2, 2, 1, 1, { 0 }, KV_AT_RIGHT | KV_TO_RIGHT,
                               MAKES_KEYS | COPIES | FROM_FIRST | OF_LISTS, cost_move_one,
-                              .carry_out = job_move_element, .event = "llpush" },
+                              .carry_out = op_move_element, .event = "llpush" },
     CHANGE(LSET)          = { "lset", 4, 1, 1, 1, 1, { ANY }, 0, MAKES_KEYS | AFTER_KEY | OF_LISTS,
-                              cost_put, .carry_out = job_set_element, .event = "llset" },
+                              cost_put, .carry_out = op_set_element, .event = "llset" },
     CHANGE(LINSERT)       = { "linsert", 4, 2, 1, 1, 1, { 0 }, KV_AT_RIGHT,
                               MAKES_KEYS | AFTER_KEY | OF_LISTS, cost_insert,
-                              .carry_out = job_insert_element, .event = "llinsert" },
+                              .carry_out = op_insert_element, .event = "llinsert" },
     CHANGE(LREM)          = { "lrem", 4, 1, 1, 1, 1, { SIGNED }, 0, AFTER_KEY | OF_LISTS,
-                              cost_remove_equal, .carry_out = job_remove_equal, .event = "llrem" },
+                              cost_remove_equal, .carry_out = op_remove_equal, .event = "llrem" },
     CHANGE(LTRIM)         = { "ltrim", 4, 1, 1, 1, 1, { ANY, ANY }, 0, OF_LISTS, cost_remove,
-                              .carry_out = job_trim, .event = "lltrim" },
+                              .carry_out = op_trim, .event = "lltrim" },
     CHANGE(ZADD)          = { "zadd", 4, 2, 1, 1, MANY, { TIME }, ADD_MEMBERS | TIMES,
                               MAKES_KEYS | AFTER_KEY | OF_SORTED, cost_put,
-                              .carry_out = job_put_members, .is_proper = scores_are_proper,
+                              .carry_out = op_put_members, .is_proper = scores_are_proper,
                               .event = "zzadd" },
     CHANGE(ZREM)          = { "zrem", 4, 1, 1, 1, MANY, { 0 }, 0, AFTER_KEY | OF_SORTED,
-                              cost_remove, .carry_out = job_remove_elements, .event = "zzrem" },
+                              cost_remove, .carry_out = op_remove_elements, .event = "zzrem" },
     CHANGE(ZPOP)          = { "zpopmin", 4, 1, 1, 1, 1, { 0, COUNT }, KV_AT_RIGHT | KV_TO_GIVEN,
-                              OF_SORTED, cost_pop, .carry_out = job_pop_scored,
+                              OF_SORTED, cost_pop, .carry_out = op_pop_scored,
                               .event = "zzpopmin" },
     CHANGE(ZMPOP)         = { "zmpop", 4, 1, 1, 1, MANY, { 0, COUNT }, KV_AT_RIGHT | KV_TO_GIVEN,
-                              OF_ONE | OF_SORTED, cost_pop_any, .carry_out = job_pop_scored_any,
+                              OF_ONE | OF_SORTED, cost_pop_any, .carry_out = op_pop_scored_any,
                               .event = "zzpopmin" },
     CHANGE(ZREMRANGE)     = { "zremrangebyscore", 4, 3, 1, 1, 1, { ANY, ANY },
                               KV_BY_SCORE | KV_BY_NAME, OF_SORTED, cost_remove,
-                              .carry_out = job_remove_members, .is_proper = range_is_proper,
+                              .carry_out = op_remove_members, .is_proper = range_is_proper,
                               .event = "zzremrangebyrank" },
     CHANGE(ZRANGESTORE)   = { "zrangestore", 4, 4, 2, 1, 1, { ANY, ANY },
                               KV_BY_SCORE | KV_BY_NAME | KV_AT_RIGHT,
                               MAKES_KEYS | COPIES | TO_ANY | OF_SORTED, cost_store_range,
-                              .carry_out = job_store_members, .is_proper = range_is_proper,
+                              .carry_out = op_store_members, .is_proper = range_is_proper,
                               .event = "zzrangestore" },
     CHANGE(ZSTORE)        = { "zunionstore", 4, 2, 1, 2, MANY, { CHOICE_OF_3, CHOICE_OF_3 }, 0,
                               MAKES_KEYS | COPIES | TO_ANY | OF_SORTED | OF_SETS, cost_combine_sets,
-                              .carry_out = job_store_sets, .is_proper = weights_are_proper,
+                              .carry_out = op_store_sets, .is_proper = weights_are_proper,
                               .event = "zzunionstore" },
     CHANGE(XADD)          = { "xadd", 4, 2, 1, 2, MANY, { COUNT, COUNT },
                               KV_TO_GIVEN | KV_IF_PRESENT, MAKES_KEYS | AFTER_KEY | OF_STREAMS,
-                              cost_add_entry, .carry_out = job_add_entry,
+                              cost_add_entry, .carry_out = op_add_entry,
                               .is_proper = stream_is_called, .event = "txadd" },
     CHANGE(XTRIM)         = { "xtrim", 4, 1, 1, 1, 1, { COUNT, COUNT }, KV_TO_GIVEN,
-                              AFTER_KEY | OF_STREAMS, cost_remove, .carry_out = job_trim_stream,
+                              AFTER_KEY | OF_STREAMS, cost_remove, .carry_out = op_trim_stream,
                               .is_proper = stream_is_called, .event = "txtrim" },
     CHANGE(XDEL)          = { "xdel", 4, 1, 1, 1, MANY, { 0 }, 0, AFTER_KEY | OF_STREAMS,
-                              cost_remove, .carry_out = job_delete_entries,
+                              cost_remove, .carry_out = op_delete_entries,
                               .is_proper = stream_is_called, .event = "txdel" },
     CHANGE(XSETID)        = { "xsetid", 4, 2, 1, 1, 1, { COUNT }, KV_TO_GIVEN,
-                              AFTER_KEY | OF_STREAMS, cost_put, .carry_out = job_set_last_id,
+                              AFTER_KEY | OF_STREAMS, cost_put, .carry_out = op_set_last_id,
                               .is_proper = stream_is_called, .event = "txsetid" },
     CHANGE(XGROUP)        = { "xgroup", 4, 2, 1, 1, 1, { CHOICE_OF_5, COUNT }, KV_MAKE_STREAM,
                               MAKES_KEYS | AFTER_KEY | OF_STREAMS, cost_change_group,
-                              .carry_out = job_change_group, .is_proper = stream_is_called },
+                              .carry_out = op_change_group, .is_proper = stream_is_called },
     CHANGE(XREADGROUP)    = { "xreadgroup", 4, 4, 1, 1, MANY, { COUNT }, KV_NO_PENDING,
                               TELLS_MUCH | OF_STREAMS, cost_read_group,
-                              .carry_out = job_read_group, .is_proper = stream_is_called,
+                              .carry_out = op_read_group, .is_proper = stream_is_called,
                               .event = "\0xreadgroup" },
     CHANGE(XACK)          = { "xack", 4, 1, 1, 2, MANY, { 0 }, 0, AFTER_KEY | OF_STREAMS,
-                              cost_remove, .carry_out = job_acknowledge,
+                              cost_remove, .carry_out = op_acknowledge,
                               .is_proper = stream_is_called, .event = "\0xack" },
     CHANGE(XCLAIM)        = { "xclaim", 4, 1, 1, 4, MANY, { COUNT, COUNT },
                               TIMES | KV_ONLY_IDS | KV_FORCE,
                               TELLS_MUCH | AFTER_KEY | OF_STREAMS, cost_claim,
-                              .carry_out = job_claim, .is_proper = stream_is_called,
+                              .carry_out = op_claim, .is_proper = stream_is_called,
                               .event = "\0xclaim" },
     CHANGE(XAUTOCLAIM)    = { "xautoclaim", 4, 3, 1, 1, 1, { COUNT, COUNT }, KV_ONLY_IDS,
                               TELLS_MUCH | AFTER_KEY | OF_STREAMS, cost_claim,
-                              .carry_out = job_claim_idle, .is_proper = stream_is_called,
+                              .carry_out = op_claim_idle, .is_proper = stream_is_called,
                               .event = "\0xautoclaim" },
     CHANGE(ACL_SETUSER)      = { "acl_setuser", 4, 1, 0, 1, KV_USER_WORDS_MAX + 1, { 0 }, 0, OF_USERS,
-                              cost_users, .carry_out = job_set_user,
-                              .is_proper = job_users_are_proper },
+                              cost_users, .carry_out = op_set_user,
+                              .is_proper = op_users_are_valid },
     CHANGE(ACL_DELUSER)  = { "acl_deluser", 4, 1, 0, 1, KV_USER_WORDS_MAX, { 0 }, KV_KEEP_DEFAULT,
-                              OF_USERS, cost_users, .carry_out = job_delete_users,
-                              .is_proper = job_users_are_proper },
+                              OF_USERS, cost_users, .carry_out = op_delete_users,
+                              .is_proper = op_users_are_valid },
 
-    READ(GET)         = { "get", 3, 1, 1, 1, 1, { 0 }, 0, OF_STRINGS, cost_get, .answer = job_get },
+    READ(GET)         = { "get", 3, 1, 1, 1, 1, { 0 }, 0, OF_STRINGS, cost_get, .reply = op_get },
     READ(MGET)    = { "mget", 3, 1, 1, 1, MANY, { 0 }, 0, TELLS_MUCH, cost_get,
-                          .answer = job_get_many },
+                          .reply = op_get_many },
     READ(STRLEN)      = { "strlen", 3, 1, 1, 1, 1, { 0 }, 0, OF_STRINGS, cost_small,
-                          .answer = job_length },
+                          .reply = op_length },
     READ(GETRANGE)   = { "getrange", 3, 1, 1, 1, 1, { ANY, ANY }, 0, OF_STRINGS, cost_get,
-                          .answer = job_get_range },
+                          .reply = op_get_range },
     READ(EXISTS)      = { "exists", 3, 1, 1, 1, MANY, { 0 }, 0, 0, cost_small,
-                          .answer = job_exists },
+                          .reply = op_exists },
     READ(TTL)      = { "ttl", 3, 1, 1, 1, 1, { 0 }, KV_AT_UNIX | KV_IN_SECONDS, 0, cost_small,
-                          .answer = job_expiry },
-    READ(TYPE)        = { "type", 3, 1, 1, 1, 1, { 0 }, 0, 0, cost_small, .answer = job_type },
+                          .reply = op_expiry },
+    READ(TYPE)        = { "type", 3, 1, 1, 1, 1, { 0 }, 0, 0, cost_small, .reply = op_type },
     READ(GETBIT)     = { "getbit", 3, 1, 1, 1, 1, { COUNT }, 0, OF_STRINGS, cost_small,
-                          .answer = job_get_bit },
+                          .reply = op_get_bit },
     READ(BITCOUNT)  = { "bitcount", 3, 1, 1, 1, 1, { ANY, ANY }, KV_IN_BITS, OF_STRINGS,
-                          cost_pass, .answer = job_count_bits },
+                          cost_pass, .reply = op_count_bits },
     READ(BITPOS)    = { "bitpos", 3, 2, 1, 1, 1, { ANY, ANY }, KV_IN_BITS | KV_TO_GIVEN,
-                          OF_STRINGS, cost_pass, .answer = job_find_bit, .is_proper = names_bit },
-    READ(DBSIZE)        = { "dbsize", 3, 1, 0, 0, 0, { 0 }, 0, 0, cost_small, .answer = job_keys },
+                          OF_STRINGS, cost_pass, .reply = op_find_bit, .is_proper = names_bit },
+    READ(DBSIZE)        = { "dbsize", 3, 1, 0, 0, 0, { 0 }, 0, 0, cost_small, .reply = op_keys },
     READ(RANDOMKEY)      = { "randomkey", 3, 1, 0, 0, 0, { ANY }, 0, 0, cost_random,
-                          .answer = job_random },
+                          .reply = op_random },
     READ(SCAN)        = { "scan", 3, 1, 0, 0, MANY, { COUNT, COUNT },
-                          KV_NO_STRINGS | KV_OF_ANY_TYPE, 0, cost_scan, .answer = job_scan },
+                          KV_NO_STRINGS | KV_OF_ANY_TYPE, 0, cost_scan, .reply = op_scan },
     READ(KEYS)        = { "keys", 3, 1, 0, 1, MANY, { 0 }, 0, 0, cost_find,
-                          .answer = job_find_keys },
+                          .reply = op_find_keys },
     READ(WATCH)     = { "watch", 3, 1, 1, 1, MANY, { 0 }, 0, 0, cost_numbers,
-                          .answer = job_version },
+                          .reply = op_version },
     READ(GET_VERSION) = { "getm", 3, 1, 1, 1, 1, { 0 }, 0, OF_STRINGS, cost_get,
-                          .answer = job_get_version },
-    READ(MEMORY_USAGE)      = { "memory", 3, 1, 1, 1, 1, { 0 }, 0, 0, cost_small, .answer = job_memory },
+                          .reply = op_get_version },
+    READ(MEMORY_USAGE)      = { "memory", 3, 1, 1, 1, 1, { 0 }, 0, 0, cost_small, .reply = op_memory },
     READ(LITERAL)         = { NULL, 3, 1, 0, 1, 1, { 0 }, KV_AS_WORD | KV_AS_ERROR, 0, cost_small,
-                          .answer = job_say },
+                          .reply = op_say },
     READ(OBJECT_ENCODING)    = { "object", 3, 1, 1, 1, 1, { 0 }, 0, 0, cost_small,
-                          .answer = job_encoding },
+                          .reply = op_encoding },
     READ(BITFIELD_RO)  = { "bitfield_ro", 3, 1, 1, 0, MANY, { 0 }, 0, AFTER_KEY | OF_STRINGS,
-                          cost_numbers, .answer = job_get_fields,
-                          .is_proper = job_fields_are_proper },
+                          cost_numbers, .reply = op_get_fields,
+                          .is_proper = op_fields_are_valid },
     READ(LCS)      = { "lcs", 3, 2, 2, 1, 1, { COUNT, CHOICE }, 0, OF_STRINGS, cost_common,
-                          .answer = job_common },
+                          .reply = op_common },
     READ(HGET)        = { "hget", 4, 1, 1, 1, 1, { 0 }, 0, AFTER_KEY | OF_HASHES, cost_get_values,
-                          .answer = job_get_value },
+                          .reply = op_get_value },
     READ(HMGET)       = { "hmget", 4, 1, 1, 1, MANY, { 0 }, 0, TELLS_MUCH | AFTER_KEY | OF_HASHES,
-                          cost_get_values, .answer = job_get_values },
+                          cost_get_values, .reply = op_get_values },
     READ(HGETALL)     = { "hgetall", 4, 1, 1, 1, 1, { 0 }, KV_ONLY_NAMES | KV_ONLY_VALUES,
-                          TELLS_MUCH | OF_HASHES, cost_all, .answer = job_all_fields },
+                          TELLS_MUCH | OF_HASHES, cost_all, .reply = op_all_fields },
     READ(HLEN)        = { "hlen", 4, 1, 1, 1, 1, { 0 }, 0, OF_HASHES, cost_small,
-                          .answer = job_count_elements },
+                          .reply = op_count_elements },
     READ(HSTRLEN)     = { "hstrlen", 4, 1, 1, 1, 1, { 0 }, 0, AFTER_KEY | OF_HASHES, cost_small,
-                          .answer = job_value_length },
+                          .reply = op_value_length },
     READ(HEXISTS)     = { "hexists", 4, 1, 1, 1, 1, { 0 }, 0, AFTER_KEY | OF_HASHES, cost_small,
-                          .answer = job_has_element },
+                          .reply = op_has_element },
     READ(HRANDFIELD)  = { "hrandfield", 4, 1, 1, 1, 1, { ANY, SIGNED },
                           KV_TO_GIVEN | KV_WITH_VALUES, TELLS_MUCH | OF_HASHES, cost_some,
-                          .answer = job_random_elements },
+                          .reply = op_random_elements },
     READ(HSCAN)       = { "hscan", 4, 1, 1, 0, 1, { COUNT, COUNT }, 0, AFTER_KEY | OF_HASHES,
-                          cost_scan_elements, .answer = job_scan_elements },
+                          cost_scan_elements, .reply = op_scan_elements },
     READ(SISMEMBER)   = { "sismember", 4, 1, 1, 1, 1, { 0 }, 0, AFTER_KEY | OF_SETS, cost_small,
-                          .answer = job_has_element },
+                          .reply = op_has_element },
     READ(SMISMEMBER)  = { "smismember", 4, 1, 1, 1, MANY, { 0 }, 0, AFTER_KEY | OF_SETS,
-                          cost_numbers, .answer = job_has_elements },
+                          cost_numbers, .reply = op_has_elements },
     READ(SMEMBERS)    = { "smembers", 4, 1, 1, 1, 1, { 0 }, 0, TELLS_MUCH | OF_SETS, cost_all,
-                          .answer = job_all_members },
+                          .reply = op_all_members },
     READ(SCARD)       = { "scard", 4, 1, 1, 1, 1, { 0 }, 0, OF_SETS, cost_small,
-                          .answer = job_count_elements },
+                          .reply = op_count_elements },
     READ(SRANDMEMBER) = { "srandmember", 4, 1, 1, 1, 1, { ANY, SIGNED }, KV_TO_GIVEN,
-                          TELLS_MUCH | OF_SETS, cost_some, .answer = job_random_elements },
+                          TELLS_MUCH | OF_SETS, cost_some, .reply = op_random_elements },
     READ(SSCAN)       = { "sscan", 4, 1, 1, 0, 1, { COUNT, COUNT }, 0, AFTER_KEY | OF_SETS,
-                          cost_scan_elements, .answer = job_scan_elements },
+                          cost_scan_elements, .reply = op_scan_elements },
     READ(SCOMBINE)    = { "sinter", 4, 1, 1, 1, MANY, { CHOICE_OF_3 }, 0, TELLS_MUCH | OF_SETS,
-                          cost_combine_sets, .answer = job_combine_sets },
+                          cost_combine_sets, .reply = op_combine_sets },
     READ(SINTERCARD)  = { "sintercard", 4, 1, 1, 1, MANY, { COUNT }, 0, OF_SETS, cost_combine_sets,
-                          .answer = job_count_common },
+                          .reply = op_count_common },
     READ(LLEN)        = { "llen", 4, 1, 1, 1, 1, { 0 }, 0, OF_LISTS, cost_small,
-                          .answer = job_count_elements },
+                          .reply = op_count_elements },
     READ(LINDEX)      = { "lindex", 4, 1, 1, 1, 1, { ANY }, 0, OF_LISTS, cost_one,
-                          .answer = job_get_element },
+                          .reply = op_get_element },
     READ(LRANGE)      = { "lrange", 4, 1, 1, 1, 1, { ANY, ANY }, 0, TELLS_MUCH | OF_LISTS, cost_range,
-                          .answer = job_get_elements },
+                          .reply = op_get_elements },
     READ(LPOS)        = { "lpos", 4, 1, 1, 1, 2, { SIGNED, COUNT }, KV_TO_GIVEN,
-                          AFTER_KEY | OF_LISTS, cost_find_equal, .answer = job_find_element,
+                          AFTER_KEY | OF_LISTS, cost_find_equal, .reply = op_find_element,
                           .is_proper = names_place },
     READ(ZCARD)       = { "zcard", 4, 1, 1, 1, 1, { 0 }, 0, OF_SORTED, cost_small,
-                          .answer = job_count_elements },
+                          .reply = op_count_elements },
     READ(ZSCORE)      = { "zscore", 4, 1, 1, 1, 1, { 0 }, 0, AFTER_KEY | OF_SORTED, cost_small,
-                          .answer = job_get_value },
+                          .reply = op_get_value },
     READ(ZMSCORE)     = { "zmscore", 4, 1, 1, 1, MANY, { 0 }, 0, AFTER_KEY | OF_SORTED,
-                          cost_numbers, .answer = job_get_values },
+                          cost_numbers, .reply = op_get_values },
     READ(ZRANK)       = { "zrank", 4, 1, 1, 1, 1, { 0 }, KV_AT_RIGHT, AFTER_KEY | OF_SORTED,
-                          cost_small, .answer = job_rank },
+                          cost_small, .reply = op_rank },
     READ(ZCOUNT)      = { "zcount", 4, 3, 1, 1, 1, { ANY, ANY }, KV_BY_SCORE | KV_BY_NAME,
-                          OF_SORTED, cost_small, .answer = job_count_members,
+                          OF_SORTED, cost_small, .reply = op_count_members,
                           .is_proper = range_is_proper },
     READ(ZRANGE)      = { "zrange", 4, 3, 1, 1, 1, { ANY, ANY },
                           KV_BY_SCORE | KV_BY_NAME | KV_AT_RIGHT | KV_WITH_VALUES,
                           TELLS_MUCH | OF_SORTED, cost_range,
-                          .answer = job_get_members, .is_proper = range_is_proper },
+                          .reply = op_get_members, .is_proper = range_is_proper },
     READ(ZRANDMEMBER) = { "zrandmember", 4, 1, 1, 1, 1, { ANY, SIGNED },
                           KV_TO_GIVEN | KV_WITH_VALUES, TELLS_MUCH | OF_SORTED, cost_some,
-                          .answer = job_random_elements },
+                          .reply = op_random_elements },
     READ(ZSCAN)       = { "zscan", 4, 1, 1, 0, 1, { COUNT, COUNT }, 0, AFTER_KEY | OF_SORTED,
-                          cost_scan_elements, .answer = job_scan_elements },
+                          cost_scan_elements, .reply = op_scan_elements },
     READ(ZCOMBINE)    = { "zunion", 4, 2, 1, 1, MANY, { CHOICE_OF_3, CHOICE_OF_3 }, KV_WITH_VALUES,
                           TELLS_MUCH | OF_SORTED | OF_SETS, cost_combine_sets,
-                          .answer = job_combine_sets, .is_proper = weights_are_proper },
+                          .reply = op_combine_sets, .is_proper = weights_are_proper },
     READ(ZINTERCARD)  = { "zintercard", 4, 1, 1, 1, MANY, { COUNT }, 0, OF_SORTED | OF_SETS,
-                          cost_combine_sets, .answer = job_count_common },
+                          cost_combine_sets, .reply = op_count_common },
     READ(XLEN)        = { "xlen", 4, 1, 1, 1, 1, { 0 }, 0, OF_CHANGES | OF_STREAMS, cost_small,
-                          .answer = job_count_entries },
+                          .reply = op_count_entries },
     READ(XRANGE)      = { "xrange", 4, 2, 1, 1, 1, { ANY }, KV_AT_RIGHT,
                           TELLS_MUCH | AFTER_KEY | OF_STREAMS, cost_get_entries,
-                          .answer = job_get_entries, .is_proper = stream_is_called },
+                          .reply = op_get_entries, .is_proper = stream_is_called },
     READ(XREAD)       = { "xread", 4, 2, 1, 1, MANY, { COUNT }, KV_OR_IDS,
                           TELLS_MUCH | OF_CHANGES | OF_STREAMS, cost_read_streams,
-                          .answer = job_read_streams, .is_proper = stream_is_called },
+                          .reply = op_read_streams, .is_proper = stream_is_called },
     READ(XINFO)       = { "xinfo", 4, 1, 1, 0, 1, { CHOICE_OF_5, COUNT }, 0,
                           TELLS_MUCH | AFTER_KEY | OF_CHANGES | OF_STREAMS, cost_stream_info,
-                          .answer = job_stream_info, .is_proper = stream_is_called },
+                          .reply = op_stream_info, .is_proper = stream_is_called },
     READ(XPENDING)    = { "xpending", 4, 1, 1, 1, 4, { COUNT, COUNT }, 0,
                           TELLS_MUCH | AFTER_KEY | OF_STREAMS, cost_get_pending,
-                          .answer = job_get_pending, .is_proper = stream_is_called },
+                          .reply = op_get_pending, .is_proper = stream_is_called },
 };
 /* clang-format on */
 
@@ -548,12 +548,12 @@ static const struct opcode *find_opcode(uint32_t opcode)
     return &opcodes[kv_opcode_place(opcode)];
 }
 
-bool job_takes_type(const struct kv_op *op, enum kv_type type)
+bool op_takes_type(const struct kv_op *op, enum kv_type type)
 {
     return (find_opcode(op->opcode)->traits & OF_TYPE(type)) != 0;
 }
 
-enum kv_type job_value_type(const struct kv_op *op)
+enum kv_type op_value_type(const struct kv_op *op)
 {
     return (enum kv_type)__builtin_ctz(find_opcode(op->opcode)->traits >> 8);
 }
@@ -628,7 +628,7 @@ static bool arguments_fit(const struct opcode *opcode, const struct kv_op *op,
     for (; kv_op_next(op, &offset, &argument); i++) {
         if (argument.size > KV_KEY_SIZE_MAX && is_key(opcode, i))
             return false;
-        job_breathe_at(breath, offset, &due);
+        op_breathe_at(breath, offset, &due);
     }
     return i == op->count && offset == op->arguments_size;
 }
@@ -643,12 +643,12 @@ bool kv_op_check(const struct kv_op *op, const struct kv_breath *breath)
            number_fits(opcode->numbers[1], op->options, op->numbers[1]) &&
            arguments_fit(opcode, op, breath) &&
            (opcode->is_proper == NULL || opcode->is_proper(op)) &&
-           (op->opcode != KV_OP_MULTI || job_together_is_proper(op, breath));
+           (op->opcode != KV_OP_MULTI || op_multi_is_valid(op, breath));
 }
 
 bool kv_op_is_write(const struct kv_op *op)
 {
-    return op->opcode == KV_OP_MULTI ? job_together_changes(op)
+    return op->opcode == KV_OP_MULTI ? op_multi_changes(op)
                                      : find_opcode(op->opcode)->carry_out != NULL;
 }
 
@@ -659,8 +659,8 @@ bool kv_op_copies(const struct kv_op *op)
 
     if (op->opcode != KV_OP_MULTI)
         return (find_opcode(op->opcode)->traits & COPIES) != 0;
-    job_together_start(op, &offset);
-    while (job_together_next(op, &offset, &inner))
+    op_multi_start(op, &offset);
+    while (op_multi_next(op, &offset, &inner))
         if (kv_op_copies(&inner))
             return true;
     return false;
@@ -704,7 +704,7 @@ void kv_op_encode_argument(const struct kv_op *op, uint8_t *bytes)
     kv_op_encode(op, bytes + 4);
 }
 
-bool job_parse(const uint8_t *bytes, size_t size, struct kv_op *op)
+bool op_parse(const uint8_t *bytes, size_t size, struct kv_op *op)
 {
     if (size < KV_OP_HEADER_SIZE)
         return false;
@@ -727,7 +727,7 @@ bool kv_op_parse(const uint8_t *bytes, size_t size, struct kv_op *op)
     size_t offset = 0;
     uint32_t count = 0;
 
-    if (!job_parse(bytes, size, op) || op->database >= KV_DATABASES)
+    if (!op_parse(bytes, size, op) || op->database >= KV_DATABASES)
         return false;
     while (kv_op_next(op, &offset, &argument))
         count++;
@@ -737,7 +737,7 @@ bool kv_op_parse(const uint8_t *bytes, size_t size, struct kv_op *op)
 bool kv_op_decode(const uint8_t *bytes, size_t size, struct kv_op *op)
 {
     struct kv_op found;
-    if (!job_parse(bytes, size, &found) || !kv_op_is_valid(&found))
+    if (!op_parse(bytes, size, &found) || !kv_op_is_valid(&found))
         return false;
     *op = found;
     return true;
@@ -745,7 +745,7 @@ bool kv_op_decode(const uint8_t *bytes, size_t size, struct kv_op *op)
 
 void kv_op_read(const uint8_t *bytes, size_t size, struct kv_op *op)
 {
-    bool is_whole = job_parse(bytes, size, op);
+    bool is_whole = op_parse(bytes, size, op);
     assert(is_whole);
 }
 
@@ -754,7 +754,7 @@ bool kv_op_has_key_at(const struct kv_op *op, uint32_t i)
     return is_key(find_opcode(op->opcode), i);
 }
 
-uint32_t job_database(const struct kv_op *op, uint32_t i)
+uint32_t op_key_database(const struct kv_op *op, uint32_t i)
 {
     bool leaves =
         op->opcode == KV_OP_MOVE || (op->opcode == KV_OP_COPY && (op->options & KV_TO_GIVEN) != 0);
@@ -781,18 +781,18 @@ struct kv_key kv_op_key(const uint8_t *bytes)
 
 /* Whether the keys have values of the type that the call is about, and room for more where it adds
  * something. If not, answers with an error.
- * What it finds for the first key goes to `first`, where job_find_first() takes it from. */
-static bool types_fit(const struct kv *kv, const struct opcode *opcode, struct job *job,
+ * What it finds for the first key goes to `first`, where op_find_first() takes it from. */
+static bool types_fit(const struct kv *kv, const struct opcode *opcode, struct op_context *ctx,
                       struct found *first)
 {
-    const bool needs_value = (opcode->options & KV_WITH_OLD) == 0 || job_has(job, KV_WITH_OLD);
+    const bool needs_value = (opcode->options & KV_WITH_OLD) == 0 || op_has(ctx, KV_WITH_OLD);
     struct found other, *found = first;
     struct kv_argument key;
     size_t offset = 0;
 
     if (opcode->traits < OF_STRINGS || !needs_value)
         return true;
-    for (uint32_t i = 0; kv_op_next(job->op, &offset, &key); i++) {
+    for (uint32_t i = 0; kv_op_next(ctx->op, &offset, &key); i++) {
         if ((opcode->traits & AFTER_KEY) != 0 && i > 0)
             return true;
         if (!is_key(opcode, i))
@@ -800,18 +800,18 @@ static bool types_fit(const struct kv *kv, const struct opcode *opcode, struct j
         if ((opcode->traits & OF_STREAMS) != 0 && kv_is_changes(&key)) {
             if ((opcode->traits & OF_CHANGES) != 0)
                 continue;
-            job_tell_error(job, KV_IS_CHANGES);
+            op_reply_error(ctx, KV_IS_CHANGES);
             return false;
         }
-        bool exists = i == 0 ? job_find_first(kv, job, found) : job_find(kv, &key, found);
-        job->first = first;
+        bool exists = i == 0 ? op_find_first(kv, ctx, found) : op_find(kv, &key, found);
+        ctx->first = first;
         bool may_be_any = i == 0 && (opcode->traits & TO_ANY) != 0;
         if (exists && !may_be_any && (opcode->traits & OF_TYPE(found->item.type)) == 0) {
-            job_tell_error(job, KV_WRONG_TYPE);
+            op_reply_error(ctx, KV_WRONG_TYPE);
             return false;
         }
-        if (!may_be_any && (opcode->traits & MAKES_KEYS) != 0 && job_is_full(&found->item)) {
-            job_tell_error(job, KV_FULL);
+        if (!may_be_any && (opcode->traits & MAKES_KEYS) != 0 && op_is_full(&found->item)) {
+            op_reply_error(ctx, KV_FULL);
             return false;
         }
         if ((opcode->traits & (exists ? OF_ONE : FROM_FIRST)) != 0)
@@ -821,7 +821,7 @@ static bool types_fit(const struct kv *kv, const struct opcode *opcode, struct j
     return true;
 }
 
-const char *job_event(const struct kv_op *op)
+const char *op_event(const struct kv_op *op)
 {
     return find_opcode(op->opcode)->event;
 }
@@ -829,17 +829,17 @@ const char *job_event(const struct kv_op *op)
 void kv_op_apply(struct kv *kv, const struct kv_op *op, const struct kv_listener *listener)
 {
     struct kv *database = kv_database_of(kv, op->database);
-    struct job job = { op, listener, kv->store->clock_ms, NULL };
+    struct op_context ctx = { op, listener, kv->store->clock_ms, NULL };
     const struct opcode *opcode = find_opcode(op->opcode);
     struct found first;
 
     assert(!kv->store->is_loading);
     assert(opcode->group != 0);
     if (listener != NULL && opcode->carry_out != NULL && (opcode->traits & TELLS_MUCH) != 0 &&
-        !told_is_counted(kv->store)) {
-        const struct kv_listener counting = told_begin(kv->store, listener);
+        !reply_is_counted(kv->store)) {
+        const struct kv_listener counting = reply_count_begin(kv->store, listener);
         kv_op_apply(kv, op, &counting);
-        told_end(kv->store);
+        reply_count_end(kv->store);
         return;
     }
     struct pages *pages = database->items.pages;
@@ -848,8 +848,8 @@ void kv_op_apply(struct kv *kv, const struct kv_op *op, const struct kv_listener
         kv->store->observed = op;
     if (opcode->carry_out == NULL && listener != NULL)
         kv_ask(kv, op, kv->store->clock_ms, listener);
-    else if (opcode->carry_out != NULL && types_fit(database, opcode, &job, &first))
-        opcode->carry_out(database, &job);
+    else if (opcode->carry_out != NULL && types_fit(database, opcode, &ctx, &first))
+        opcode->carry_out(database, &ctx);
     kv->store->observed = NULL;
     /* Dropped pages count against no limit, and one entry may build a collection anew many times. So a
      * call frees as many as it has taken. */
@@ -858,20 +858,21 @@ void kv_op_apply(struct kv *kv, const struct kv_op *op, const struct kv_listener
 }
 
 /* Whether a read is within its bounds, by the store as it is. If not, answers with an error. */
-static bool may_answer(const struct kv *kv, const struct opcode *opcode, const struct job *job)
+static bool may_answer(const struct kv *kv, const struct opcode *opcode,
+                       const struct op_context *ctx)
 {
     const struct store *store = kv->store;
 
-    if (told_is_counted(store) && store->read_work >= KV_WORK_MAX) {
-        work_refuse(job, KV_BOUND_WORK);
+    if (reply_is_counted(store) && store->read_work >= KV_WORK_MAX) {
+        work_refuse(ctx, KV_BOUND_WORK);
         return false;
     }
-    if ((opcode->traits & TELLS_MUCH) == 0 || job->op->opcode == KV_OP_MULTI)
-        return !told_is_counted(store) || told_fits(store, job, 1);
-    const uint64_t size = cost_of_answer(kv, job);
-    if (size > told_room(store)) /* to find that out may have taken a walk */
-        work_count(kv, job, size < store->limits.answer_max ? size : store->limits.answer_max);
-    return told_fits(store, job, size);
+    if ((opcode->traits & TELLS_MUCH) == 0 || ctx->op->opcode == KV_OP_MULTI)
+        return !reply_is_counted(store) || reply_fits(store, ctx, 1);
+    const uint64_t size = cost_of_reply(kv, ctx);
+    if (size > reply_room(store)) /* to find that out may have taken a walk */
+        work_count(kv, ctx, size < store->limits.reply_max ? size : store->limits.reply_max);
+    return reply_fits(store, ctx, size);
 }
 
 void kv_ask(const struct kv *kv, const struct kv_op *op, uint64_t clock_ms,
@@ -879,14 +880,14 @@ void kv_ask(const struct kv *kv, const struct kv_op *op, uint64_t clock_ms,
 {
     const uint64_t applied_ms = kv->store->clock_ms;
     const struct kv *database = kv_database(kv, op->database);
-    struct job job = { op, listener, clock_ms > applied_ms ? clock_ms : applied_ms, NULL };
+    struct op_context ctx = { op, listener, clock_ms > applied_ms ? clock_ms : applied_ms, NULL };
     const struct opcode *opcode = find_opcode(op->opcode);
     struct found first;
 
     assert(opcode->group != 0 && !kv_op_is_write(op));
-    if (listener != NULL && types_fit(database, opcode, &job, &first) &&
-        may_answer(database, opcode, &job))
-        opcode->answer(database, &job);
+    if (listener != NULL && types_fit(database, opcode, &ctx, &first) &&
+        may_answer(database, opcode, &ctx))
+        opcode->reply(database, &ctx);
 }
 
 void kv_op_cost(const struct kv *kv, const struct kv_op *op, const struct kv_in_flight *in_flight,

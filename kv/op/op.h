@@ -439,35 +439,35 @@ enum kv_common { KV_COMMON_BYTES, KV_COMMON_SIZE, KV_COMMON_MATCHES, KV_COMMON_M
 #define KV_CURSOR_MAX ((UINT64_C(1) << 52) - 1)
 
 /* Nodes send these numbers to each other (server/client/forward_codec.h): add new ones at the end. */
-enum kv_answer_type {
-    KV_ANSWER_OK, /* KV_OP_SET: `number` is the new version */
-    KV_ANSWER_NULL,
-    KV_ANSWER_NULL_ARRAY,
-    KV_ANSWER_NUMBER,
-    KV_ANSWER_BYTES,
-    KV_ANSWER_WORD,  /* `bytes`: a short protocol word, not user data */
-    KV_ANSWER_ARRAY, /* `number` answers follow */
-    KV_ANSWER_ERROR,
-    KV_ANSWER_REFUSAL, /* `bytes`: the error message */
-    KV_ANSWER_MAP,     /* `number` pairs of answers follow */
-    KV_ANSWER_PAIRS,   /* array: `number` KV_ANSWER_PAIR follow, each with two answers */
-    KV_ANSWER_PAIR,    /* `number` is 2. In RESP 2 the two stand in the outer array */
-    KV_ANSWER_SCORE,   /* `number`: the 8 bytes of a double */
-    KV_ANSWER_STREAMS, /* map: `number` KV_ANSWER_STREAM follow, each with two answers */
-    KV_ANSWER_STREAM,  /* `number` is 2. In RESP 2 the two are an array, and so are all of them */
+enum kv_reply_type {
+    KV_REPLY_OK, /* KV_OP_SET: `number` is the new version */
+    KV_REPLY_NULL,
+    KV_REPLY_NULL_ARRAY,
+    KV_REPLY_NUMBER,
+    KV_REPLY_BYTES,
+    KV_REPLY_STATUS, /* `bytes`: a short protocol word, not user data */
+    KV_REPLY_ARRAY,  /* `number` answers follow */
+    KV_REPLY_ERROR,
+    KV_REPLY_ERROR_TEXT, /* `bytes`: the error message */
+    KV_REPLY_MAP,        /* `number` pairs of answers follow */
+    KV_REPLY_PAIRS,      /* array: `number` KV_REPLY_PAIR follow, each with two answers */
+    KV_REPLY_PAIR,       /* `number` is 2. In RESP 2 the two stand in the outer array */
+    KV_REPLY_SCORE,      /* `number`: the 8 bytes of a double */
+    KV_REPLY_STREAMS,    /* map: `number` KV_REPLY_STREAM follow, each with two answers */
+    KV_REPLY_STREAM,     /* `number` is 2. In RESP 2 the two are an array, and so are all of them */
 };
 
 /* The RESP 3 type of an answer, where `type` alone does not determine it. Only scripts give such
  * answers. */
 enum kv_form {
     KV_FORM_PLAIN,
-    KV_FORM_BOOLEAN,    /* KV_ANSWER_NUMBER: 1 or 0 */
-    KV_FORM_SET,        /* KV_ANSWER_ARRAY */
-    KV_FORM_DOUBLE,     /* KV_ANSWER_BYTES, as the next two */
+    KV_FORM_BOOLEAN,    /* KV_REPLY_NUMBER: 1 or 0 */
+    KV_FORM_SET,        /* KV_REPLY_ARRAY */
+    KV_FORM_DOUBLE,     /* KV_REPLY_BYTES, as the next two */
     KV_FORM_BIG_NUMBER, /* its digits */
     KV_FORM_VERBATIM,   /* the three letters of its format, the first in the lowest byte */
-    KV_FORM_VERSION,    /* KV_ANSWER_NUMBER: the new version; in RESP a plain number */
-    /* KV_ANSWER_NUMBER: the client's node puts in how many it tells the message; until then, `bytes`
+    KV_FORM_VERSION,    /* KV_REPLY_NUMBER: the new version; in RESP a plain number */
+    /* KV_REPLY_NUMBER: the client's node puts in how many it tells the message; until then, `bytes`
      * is the channel, and `number` is that of PUBLISH. */
     KV_FORM_SUBSCRIBERS,
 };
@@ -493,7 +493,7 @@ enum kv_error {
     KV_ID_BELOW_LAST, /* KV_OP_XSETID, and the next two */
     KV_ID_BELOW_DELETED,
     KV_FEWER_THAN_THERE_ARE,
-    KV_FULL,     /* a collection has JOB_ELEMENTS_MAX elements: nothing can be added */
+    KV_FULL,     /* a collection has OP_ELEMENTS_MAX elements: nothing can be added */
     KV_NO_GROUP, /* or no such key */
     KV_GROUP_EXISTS,
     KV_NO_STREAM,  /* KV_OP_XGROUP */
@@ -506,12 +506,12 @@ enum kv_error {
 enum kv_bound {
     KV_BOUND_OLD_SEARCH, /* of a search in a list, below level 5 */
     KV_BOUND_WORK,       /* KV_WORK_MAX */
-    KV_BOUND_ANSWER,     /* kv_limits.answer_max */
+    KV_BOUND_REPLY,      /* kv_limits.reply_max */
 };
 
 /* One piece of a call's answer. */
-struct kv_answer {
-    enum kv_answer_type type;
+struct kv_reply {
+    enum kv_reply_type type;
     enum kv_error error;
     enum kv_form form;
     int64_t number;
@@ -522,7 +522,7 @@ struct kv_answer {
 
 /* Receives the answer, piece by piece. Must not call the store. */
 struct kv_listener {
-    void (*tell)(void *context, const struct kv_answer *answer);
+    void (*tell)(void *context, const struct kv_reply *reply);
     void *context;
 };
 
@@ -666,7 +666,7 @@ struct kv_cost {
     /* No bound, but a guess at its work (kv/op/work.h), by which to put calls into entries. */
     uint64_t work;
     /* Bytes of the answer, unless writes under way change which entries of a long stream are told, and
-     * those are longer (stream_tells_entries()). Beyond kv_limits.answer_max, all bounds may be too low. */
+     * those are longer (stream_tells_entries()). Beyond kv_limits.reply_max, all bounds may be too low. */
     uint64_t told;
     uint64_t given; /* entries that it may give to a consumer, of those that there are now */
     uint64_t added; /* bytes by which it may make the pages of a collection larger */

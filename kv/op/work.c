@@ -10,72 +10,72 @@ uint64_t kv_work_done(const struct kv *kv)
     return kv->store->work;
 }
 
-static bool is_change(const struct job *job)
+static bool is_change(const struct op_context *ctx)
 {
-    return job->op->opcode < KV_OP_GET;
+    return ctx->op->opcode < KV_OP_GET;
 }
 
-uint64_t work_left(const struct kv *kv, const struct job *job)
+uint64_t work_left(const struct kv *kv, const struct op_context *ctx)
 {
     const struct store *store = kv->store;
-    uint64_t done = told_is_counted(store) ? store->read_work : 0;
+    uint64_t done = reply_is_counted(store) ? store->read_work : 0;
 
-    if (is_change(job) && !store->limits.is_level_5)
+    if (is_change(ctx) && !store->limits.is_level_5)
         return UINT64_MAX;
-    if (is_change(job))
+    if (is_change(ctx))
         done = store->work - store->work_before;
     return done < KV_WORK_MAX - WORK_SHORT ? KV_WORK_MAX - done : WORK_SHORT;
 }
 
-void work_count(const struct kv *kv, const struct job *job, uint64_t work)
+void work_count(const struct kv *kv, const struct op_context *ctx, uint64_t work)
 {
-    if (is_change(job))
+    if (is_change(ctx))
         kv->store->work += work;
-    else if (told_is_counted(kv->store))
+    else if (reply_is_counted(kv->store))
         kv->store->read_work += work;
 }
 
-bool work_take(const struct kv *kv, const struct job *job, uint64_t work)
+bool work_take(const struct kv *kv, const struct op_context *ctx, uint64_t work)
 {
-    if (work > WORK_SHORT && work > work_left(kv, job)) {
-        work_refuse(job, KV_BOUND_WORK);
+    if (work > WORK_SHORT && work > work_left(kv, ctx)) {
+        work_refuse(ctx, KV_BOUND_WORK);
         return false;
     }
-    work_count(kv, job, work);
+    work_count(kv, ctx, work);
     return true;
 }
 
-void work_refuse(const struct job *job, enum kv_bound bound)
+void work_refuse(const struct op_context *ctx, enum kv_bound bound)
 {
-    job_tell_answer(job, &(struct kv_answer){ KV_ANSWER_ERROR, KV_TOO_MUCH, .number = bound });
+    op_reply(ctx, &(struct kv_reply){ KV_REPLY_ERROR, KV_TOO_MUCH, .number = bound });
 }
 
 /* -- Answers ----------------------------------------------------------------------------------- */
 
-static void count_piece(void *context, const struct kv_answer *piece)
+static void count_piece(void *context, const struct kv_reply *piece)
 {
     struct store *store = (struct store *)context;
 
-    store->told += TOLD_PIECE_BYTES + (uint64_t)piece->size;
+    store->told += REPLY_ELEMENT_BYTES + (uint64_t)piece->size;
     store->counted->tell(store->counted->context, piece);
 }
 
-struct kv_listener told_begin(struct store *store, const struct kv_listener *listener)
+struct kv_listener reply_count_begin(struct store *store, const struct kv_listener *listener)
 {
-    assert(!told_is_counted(store));
+    assert(!reply_is_counted(store));
     store->counted = listener;
     return (struct kv_listener){ count_piece, store };
 }
 
-void told_end(struct store *store)
+void reply_count_end(struct store *store)
 {
     store->counted = NULL;
     store->told = 0;
 }
 
-bool told_fits(const struct store *store, const struct job *job, uint64_t size)
+bool reply_fits(const struct store *store, const struct op_context *ctx, uint64_t size)
 {
-    if (size > told_room(store))
-        work_refuse(job, KV_BOUND_ANSWER);
-    return size <= told_room(store);
+    if (size > reply_room(store))
+        work_refuse(ctx, KV_BOUND_REPLY);
+    return size <= reply_room(store);
 }

@@ -31,13 +31,13 @@
 #define WORK_SHORT 4096u
 
 /* How much work the call may do. */
-uint64_t work_left(const struct kv *kv, const struct job *job);
+uint64_t work_left(const struct kv *kv, const struct op_context *ctx);
 /* Counts work that is done. */
-void work_count(const struct kv *kv, const struct job *job, uint64_t work);
+void work_count(const struct kv *kv, const struct op_context *ctx, uint64_t work);
 /* Counts work that is to be done; or, if that is more than is left, answers with an error. */
-bool work_take(const struct kv *kv, const struct job *job, uint64_t work);
+bool work_take(const struct kv *kv, const struct op_context *ctx, uint64_t work);
 /* Answers with KV_TOO_MUCH. */
-void work_refuse(const struct job *job, enum kv_bound bound);
+void work_refuse(const struct op_context *ctx, enum kv_bound bound);
 
 /* The product, or so much that any bound refuses it and that a sum of 2^26 such does not overflow. */
 static inline uint64_t work_times(uint64_t count, uint64_t price)
@@ -69,22 +69,22 @@ static inline uint64_t work_to_walk(uint64_t count, uint64_t bytes)
 /* -- Answers ----------------------------------------------------------------------------------- */
 
 /* For a call that is made of others, or may tell the same many times: returns a listener that passes
- * all on to `listener`, and counts it until told_end(). */
-struct kv_listener told_begin(struct store *store, const struct kv_listener *listener);
-void told_end(struct store *store);
+ * all on to `listener`, and counts it until reply_count_end(). */
+struct kv_listener reply_count_begin(struct store *store, const struct kv_listener *listener);
+void reply_count_end(struct store *store);
 
-static inline bool told_is_counted(const struct store *store)
+static inline bool reply_is_counted(const struct store *store)
 {
     return store->counted != NULL;
 }
 
 /* How many bytes the answer may still have. */
-static inline uint64_t told_room(const struct store *store)
+static inline uint64_t reply_room(const struct store *store)
 {
-    return store->told < store->limits.answer_max ? store->limits.answer_max - store->told : 0;
+    return store->told < store->limits.reply_max ? store->limits.reply_max - store->told : 0;
 }
 
 /* Whether the answer has room for `size` more bytes. If not, answers with an error. */
-bool told_fits(const struct store *store, const struct job *job, uint64_t size);
+bool reply_fits(const struct store *store, const struct op_context *ctx, uint64_t size);
 /* What a piece of an answer takes at least, besides its bytes. */
-#define TOLD_PIECE_BYTES 16u
+#define REPLY_ELEMENT_BYTES 16u

@@ -23,29 +23,30 @@ static void let_go(void *context, void *keeper)
     (void)context, (void)keeper;
 }
 
-struct kv_draft *kv_draft_new(const struct kv_allocator *allocator, const uint8_t *hash_key)
+struct kv_overlay *kv_overlay_new(const struct kv_allocator *allocator, const uint8_t *hash_key)
 {
-    struct kv_draft *draft = (struct kv_draft *)allocator->alloc(allocator->context, sizeof *draft);
+    struct kv_overlay *overlay =
+        (struct kv_overlay *)allocator->alloc(allocator->context, sizeof *overlay);
     struct kv_allocator keeping = *allocator;
 
-    memset(draft, 0, sizeof *draft);
-    draft->allocator = *allocator;
+    memset(overlay, 0, sizeof *overlay);
+    overlay->allocator = *allocator;
     keeping.keep = keep;
     keeping.let_go = let_go;
     keeping.kept_bytes_min = SLAB_BLOCK_MAX + 1;
-    draft->own = kv_new(&keeping, hash_key);
-    return draft;
+    overlay->own = kv_new(&keeping, hash_key);
+    return overlay;
 }
 
-void kv_draft_free(struct kv_draft *draft)
+void kv_overlay_free(struct kv_overlay *overlay)
 {
-    if (draft == NULL)
+    if (overlay == NULL)
         return;
-    kv_free(draft->own);
-    draft->allocator.release(draft->allocator.context, draft, sizeof *draft);
+    kv_free(overlay->own);
+    overlay->allocator.release(overlay->allocator.context, overlay, sizeof *overlay);
 }
 
-static void forget_keys(struct draft_part *part)
+static void forget_keys(struct overlay_part *part)
 {
     if (part->own->keys == 0)
         return;
@@ -56,19 +57,19 @@ static void forget_keys(struct draft_part *part)
     part->hidden = 0;
 }
 
-void kv_draft_begin(struct kv_draft *draft, const struct kv *kv, uint64_t clock_ms)
+void kv_overlay_begin(struct kv_overlay *overlay, const struct kv *kv, uint64_t clock_ms)
 {
-    struct store *own = draft->own->store;
+    struct store *own = overlay->own->store;
     const struct store *store = kv->store;
 
-    assert(!draft->has_begun && clock_ms >= LONG_DEAD_MS);
-    draft->has_begun = true;
-    draft->pages_bytes = pages_held_bytes(kv->items.pages);
+    assert(!overlay->has_begun && clock_ms >= LONG_DEAD_MS);
+    overlay->has_begun = true;
+    overlay->pages_bytes = pages_held_bytes(kv->items.pages);
     for (uint32_t i = 0; i < KV_DATABASES; i++) {
-        draft->parts[i].kv = kv_database(kv, i);
-        draft->parts[i].own = kv_database_of(draft->own, i);
-        draft->parts[i].own->items.pages = kv->items.pages;
-        draft->parts[i].is_cleared = false;
+        overlay->parts[i].kv = kv_database(kv, i);
+        overlay->parts[i].own = kv_database_of(overlay->own, i);
+        overlay->parts[i].own->items.pages = kv->items.pages;
+        overlay->parts[i].is_cleared = false;
     }
     own->clock_ms = clock_ms > store->clock_ms ? clock_ms : store->clock_ms;
     own->last_version = store->last_version;
@@ -79,20 +80,20 @@ void kv_draft_begin(struct kv_draft *draft, const struct kv *kv, uint64_t clock_
     own->element_size_max = store->element_size_max;
 }
 
-void kv_draft_end(struct kv_draft *draft)
+void kv_overlay_end(struct kv_overlay *overlay)
 {
-    for (uint32_t i = 0; draft->has_begun && i < KV_DATABASES; i++)
-        forget_keys(&draft->parts[i]);
-    draft->has_begun = false;
+    for (uint32_t i = 0; overlay->has_begun && i < KV_DATABASES; i++)
+        forget_keys(&overlay->parts[i]);
+    overlay->has_begun = false;
 }
 
-struct kv_draft_bytes kv_draft_bytes(const struct kv_draft *draft)
+struct kv_overlay_bytes kv_overlay_bytes(const struct kv_overlay *overlay)
 {
-    const struct store *own = draft->own->store;
-    const uint64_t pages = pages_held_bytes(draft->own->items.pages);
-    struct kv_draft_bytes bytes = {
+    const struct store *own = overlay->own->store;
+    const uint64_t pages = pages_held_bytes(overlay->own->items.pages);
+    struct kv_overlay_bytes bytes = {
         .keys = own->memory.bytes,
-        .pages = pages > draft->pages_bytes ? pages - draft->pages_bytes : 0,
+        .pages = pages > overlay->pages_bytes ? pages - overlay->pages_bytes : 0,
     };
 
     for (uint32_t i = 0; i < own->database_count; i++)
@@ -104,14 +105,14 @@ struct kv_draft_bytes kv_draft_bytes(const struct kv_draft *draft)
 
 /* Adds the key to the draft's own store, unless it is there. If `is_new`, it is copied from the
  * real store; otherwise, or if it does not exist there, it is added as a dead key. */
-static void note_key(struct draft_part *part, const struct kv_argument *key, bool is_new)
+static void note_key(struct overlay_part *part, const struct kv_argument *key, bool is_new)
 {
     struct place place = kv_find_place(part->own, key->bytes, key->size);
     struct found found;
 
     if (place.link != NULL)
         return;
-    bool is_there = is_new && !part->is_cleared && job_find(part->kv, key, &found);
+    bool is_there = is_new && !part->is_cleared && op_find(part->kv, key, &found);
     part->hidden += is_there;
     if (!is_there)
         found.item = (struct kv_item){
@@ -127,25 +128,26 @@ static void note_key(struct draft_part *part, const struct kv_argument *key, boo
     part->slots[place.slot / 64] |= UINT64_C(1) << place.slot % 64;
 }
 
-static void note_keys(struct kv_draft *draft, const struct kv_op *op, bool are_new)
+static void note_keys(struct kv_overlay *overlay, const struct kv_op *op, bool are_new)
 {
     struct kv_argument argument;
     size_t offset = 0;
 
     for (uint32_t i = 0; kv_op_next(op, &offset, &argument); i++) {
-        memory_step(&draft->own->memory);
+        memory_step(&overlay->own->memory);
         if (kv_op_has_key_at(op, i))
-            note_key(&draft->parts[job_database(op, i)], &argument, are_new);
+            note_key(&overlay->parts[op_key_database(op, i)], &argument, are_new);
     }
 }
 
-uint64_t kv_draft_version(struct kv_draft *draft, uint32_t database, const struct kv_argument *key)
+uint64_t kv_overlay_version(struct kv_overlay *overlay, uint32_t database,
+                            const struct kv_argument *key)
 {
-    struct draft_part *part = &draft->parts[database];
+    struct overlay_part *part = &overlay->parts[database];
     struct found found;
 
     note_key(part, key, true);
-    (void)job_find(part->own, key, &found);
+    (void)op_find(part->own, key, &found);
     return found.item.version;
 }
 
@@ -155,77 +157,78 @@ static bool is_about_all(const struct kv_op *op)
            op->opcode == KV_OP_RANDOMKEY;
 }
 
-void kv_draft_cost(struct kv_draft *draft, const struct kv_op *op, struct kv_cost *cost)
+void kv_overlay_cost(struct kv_overlay *overlay, const struct kv_op *op, struct kv_cost *cost)
 {
-    note_keys(draft, op, true);
+    note_keys(overlay, op, true);
     if (is_about_all(op))
         *cost = (struct kv_cost){ 0 };
     else
-        kv_op_cost(draft->own, op, &(struct kv_in_flight){ .is_exact = true }, cost);
+        kv_op_cost(overlay->own, op, &(struct kv_in_flight){ .is_exact = true }, cost);
 }
 
-uint64_t kv_draft_work(const struct kv_draft *draft)
+uint64_t kv_overlay_work(const struct kv_overlay *overlay)
 {
-    return draft->own->store->work - draft->own->store->work_before;
+    return overlay->own->store->work - overlay->own->store->work_before;
 }
 
-static void clear(struct kv_draft *draft, const struct kv_op *op,
+static void clear(struct kv_overlay *overlay, const struct kv_op *op,
                   const struct kv_listener *listener)
 {
-    const struct job job = { op, listener, draft->own->store->clock_ms, NULL };
+    const struct op_context ctx = { op, listener, overlay->own->store->clock_ms, NULL };
     bool is_for_all = op->numbers[0] != 0;
 
     for (uint32_t i = 0; i < KV_DATABASES; i++) {
         if (!is_for_all && i != op->database)
             continue;
-        forget_keys(&draft->parts[i]);
-        draft->parts[i].is_cleared = true;
+        forget_keys(&overlay->parts[i]);
+        overlay->parts[i].is_cleared = true;
     }
-    job_tell(&job, KV_ANSWER_OK);
+    op_reply_plain(&ctx, KV_REPLY_OK);
 }
 
 /* Each keeps the own database of its number, and these are exchanged as those of any store. */
-static void swap(struct kv_draft *draft, const struct kv_op *op, const struct kv_listener *listener)
+static void swap(struct kv_overlay *overlay, const struct kv_op *op,
+                 const struct kv_listener *listener)
 {
-    struct draft_part *one = &draft->parts[op->numbers[0]];
-    struct draft_part *other = &draft->parts[op->numbers[1]];
-    const struct draft_part was_one = *one;
+    struct overlay_part *one = &overlay->parts[op->numbers[0]];
+    struct overlay_part *other = &overlay->parts[op->numbers[1]];
+    const struct overlay_part was_one = *one;
 
     *one = *other;
     *other = was_one;
-    one->own = kv_database_of(draft->own, (uint32_t)op->numbers[0]);
-    other->own = kv_database_of(draft->own, (uint32_t)op->numbers[1]);
-    kv_op_apply(draft->own, op, listener);
+    one->own = kv_database_of(overlay->own, (uint32_t)op->numbers[0]);
+    other->own = kv_database_of(overlay->own, (uint32_t)op->numbers[1]);
+    kv_op_apply(overlay->own, op, listener);
 }
 
-static void search(struct kv_draft *draft, const struct kv_op *op,
+static void search(struct kv_overlay *overlay, const struct kv_op *op,
                    const struct kv_listener *listener)
 {
-    struct draft_part *part = &draft->parts[op->database];
+    struct overlay_part *part = &overlay->parts[op->database];
     struct kv_op there = *op;
 
     there.database = (uint32_t)(part->kv - part->kv->store->databases);
     if (part->is_cleared && op->opcode == KV_OP_SCAN)
-        kv_ask(draft->own, op, draft->own->store->clock_ms, listener);
+        kv_ask(overlay->own, op, overlay->own->store->clock_ms, listener);
     else
-        draft_search(part, &there, listener);
+        overlay_scan(part, &there, listener);
 }
 
-void kv_draft_apply(struct kv_draft *draft, const struct kv_op *op,
-                    const struct kv_listener *listener)
+void kv_overlay_apply(struct kv_overlay *overlay, const struct kv_op *op,
+                      const struct kv_listener *listener)
 {
-    assert(draft->has_begun);
+    assert(overlay->has_begun);
     assert(op->opcode != KV_OP_MULTI && op->opcode != KV_OP_SET_UNIX_TIME);
     assert(op->opcode != KV_OP_KEYS);
     if (is_about_all(op)) {
-        search(draft, op, listener);
+        search(overlay, op, listener);
     } else if (op->opcode == KV_OP_FLUSHDB) {
-        clear(draft, op, listener);
+        clear(overlay, op, listener);
     } else if (op->opcode == KV_OP_SWAPDB) {
-        swap(draft, op, listener);
+        swap(overlay, op, listener);
     } else {
-        note_keys(draft, op, true);
-        kv_op_apply(draft->own, op, listener);
-        note_keys(draft, op, false);
+        note_keys(overlay, op, true);
+        kv_op_apply(overlay->own, op, listener);
+        note_keys(overlay, op, false);
     }
 }

@@ -5,7 +5,7 @@
 #include "kv/overlay/overlay.h"
 
 /* What the draft knows of one database. */
-struct draft_part {
+struct overlay_part {
     const struct kv *kv; /* the database in the store that had this number, or was exchanged */
     struct kv *own; /* every key that was named, with its current state; a missing key is dead */
     uint64_t slots[KV_SLOTS / 64]; /* one bit for each slot: `own` has keys in it */
@@ -13,14 +13,14 @@ struct draft_part {
     bool is_cleared;               /* all keys that are not in `own` are deleted */
 };
 
-struct kv_draft {
+struct kv_overlay {
     struct kv_allocator allocator;
     bool has_begun;
     uint64_t pages_bytes; /* of the store, at the beginning */
     struct kv *own;
-    struct draft_part parts[KV_DATABASES];
+    struct overlay_part parts[KV_DATABASES];
 };
 
 /* overlay_scan.c: SCAN, KEYS and RANDOM. */
-void draft_search(struct draft_part *draft, const struct kv_op *op,
+void overlay_scan(struct overlay_part *overlay, const struct kv_op *op,
                   const struct kv_listener *listener);

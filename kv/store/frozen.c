@@ -11,14 +11,14 @@ struct kv_frozen *kv_freeze(const struct kv *kv, const struct kv_op *op, uint64_
 {
     static const uint8_t any_hash_key[KV_HASH_KEY_SIZE];
     const struct store *store = kv->store;
-    const struct job job = {
+    const struct op_context ctx = {
         .op = op,
         .clock_ms = clock_ms > store->clock_ms ? clock_ms : store->clock_ms,
     };
     struct kv_allocator allocator = store->memory.allocator;
     struct found found;
 
-    if (!job_find_first(kv_database(kv, op->database), &job, &found) ||
+    if (!op_find_first(kv_database(kv, op->database), &ctx, &found) ||
         found.item.type == KV_TYPE_STRING)
         return NULL;
     allocator.keep = NULL;
@@ -27,7 +27,7 @@ struct kv_frozen *kv_freeze(const struct kv *kv, const struct kv_op *op, uint64_
     struct place place = kv_find_place(database, found.item.key, found.item.key_size);
     const struct collection_value value = kv_collection_of(&found.item);
     database->items.pages = kv->items.pages;
-    own->store->clock_ms = job.clock_ms;
+    own->store->clock_ms = ctx.clock_ms;
     own->store->unix_ms = store->unix_ms;
     own->store->limits = store->limits;
     own->store->element_size_max = store->element_size_max;

@@ -59,7 +59,7 @@ enum kv_type {
     KV_TYPE_STRING,
     KV_TYPE_LIST,
     KV_TYPE_SET,
-    KV_TYPE_SORTED_SET,
+    KV_TYPE_ZSET,
     KV_TYPE_HASH,
     KV_TYPE_STREAM
 };

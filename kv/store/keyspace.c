@@ -32,7 +32,7 @@ struct kv *kv_new(const struct kv_allocator *allocator, const uint8_t *hash_key)
     array_init(&store->stale, sizeof(struct stale_key));
     changes_init(&store->own_changes, allocator);
     store->changes = &store->own_changes;
-    store->limits.answer_max = UINT64_MAX;
+    store->limits.reply_max = UINT64_MAX;
     for (uint32_t i = 0; i < KV_ALL_DATABASES; i++) {
         struct kv *kv = &store->databases[i];
         kv->store = store;
@@ -631,7 +631,7 @@ void kv_count_keys(const struct kv *kv, uint32_t number, uint64_t *keys, uint64_
     *expiring = database->expiry.heap.count;
 }
 
-bool kv_has_dead(const struct kv *kv)
+bool kv_has_expired(const struct kv *kv)
 {
     uint64_t expires_ms;
     return next_to_expire(kv->store, &expires_ms) != NULL && expires_ms <= kv->store->clock_ms;

@@ -167,7 +167,7 @@ static bool is_proper(const struct kv_item *item)
 {
     const struct collection_value value = kv_collection_of(item);
 
-    return item->type == KV_TYPE_STRING || item->is_large || collection_is_proper(&value);
+    return item->type == KV_TYPE_STRING || item->is_large || collection_is_valid(&value);
 }
 
 bool kv_load_item(struct kv *kv, const struct kv_item *item)

@@ -12,22 +12,22 @@ struct kv_change_id kv_last_change(const struct kv *kv)
     return kv->store->own_changes.last;
 }
 
-void job_publish(struct kv *kv, const struct job *job)
+void op_publish(struct kv *kv, const struct op_context *ctx)
 {
     const struct kv_observer *observer = kv->store->observer;
     struct kv_argument arguments[2];
 
-    job_arguments(job, arguments, 2);
+    op_arguments(ctx, arguments, 2);
     const struct kv_message message = {
-        .is_sharded = job->op->numbers[0] != 0,
+        .is_sharded = ctx->op->numbers[0] != 0,
         .channel = arguments[0],
         .text = arguments[1],
     };
-    job_tell_answer(job, &(struct kv_answer){ .type = KV_ANSWER_NUMBER,
-                                              .form = KV_FORM_SUBSCRIBERS,
-                                              .number = job->op->numbers[0],
-                                              .bytes = message.channel.bytes,
-                                              .size = message.channel.size });
+    op_reply(ctx, &(struct kv_reply){ .type = KV_REPLY_NUMBER,
+                                      .form = KV_FORM_SUBSCRIBERS,
+                                      .number = ctx->op->numbers[0],
+                                      .bytes = message.channel.bytes,
+                                      .size = message.channel.size });
     if (observer != NULL && observer->on_message != NULL)
         observer->on_message(observer->context, &message);
 }
@@ -63,10 +63,10 @@ static bool is_dead(const struct kv *kv, const struct place *place)
 /* A key that leaves for another name is told of first, as in Redis. */
 static void tell_source(const struct kv *kv, const struct kv_op *op)
 {
-    const struct job job = { .op = op };
+    const struct op_context ctx = { .op = op };
     struct kv_argument from;
 
-    job_arguments(&job, &from, 1);
+    op_arguments(&ctx, &from, 1);
     tell(kv_database(kv, op->database), op->opcode == KV_OP_RENAME ? "grename_from" : "gmove_from",
          &from, 0);
 }
@@ -98,28 +98,28 @@ static const char *event_of_option(const struct kv_op *op)
 /* An element or member that one key gives to another: what has happened to this key. */
 static const char *event_of_move(const struct kv_op *op, const struct kv_argument *key)
 {
-    const struct job job = { .op = op };
+    const struct op_context ctx = { .op = op };
     struct kv_argument from;
 
-    job_arguments(&job, &from, 1);
-    const bool gives = job_is_same(&from, key);
+    op_arguments(&ctx, &from, 1);
+    const bool gives = op_is_same(&from, key);
     if (op->opcode == KV_OP_SMOVE)
         return gives ? "ssrem" : "ssadd";
     if (gives)
-        return job_has(&job, KV_AT_RIGHT) ? "lrpop" : "llpop";
-    return job_has(&job, KV_TO_RIGHT) ? "lrpush" : "llpush";
+        return op_has(&ctx, KV_AT_RIGHT) ? "lrpop" : "llpop";
+    return op_has(&ctx, KV_TO_RIGHT) ? "lrpush" : "llpush";
 }
 
 /* Whether a list gives an element to itself. */
 static bool turns(const struct kv_op *op)
 {
-    const struct job job = { .op = op };
+    const struct op_context ctx = { .op = op };
     struct kv_argument keys[2];
 
     if (op->opcode != KV_OP_LMOVE)
         return false;
-    job_arguments(&job, keys, 2);
-    return job_is_same(&keys[0], &keys[1]);
+    op_arguments(&ctx, keys, 2);
+    return op_is_same(&keys[0], &keys[1]);
 }
 
 /* Most calls have one event, whatever they do. NULL: it is told elsewhere. */
@@ -152,7 +152,7 @@ static const char *event_of(const struct kv_op *op, const struct kv_argument *ke
         return of_groups[op->numbers[0]];
     if (op->opcode == KV_OP_SMOVE || op->opcode == KV_OP_LMOVE)
         return event_of_move(op, key);
-    return event != NULL ? event : job_event(op);
+    return event != NULL ? event : op_event(op);
 }
 
 void observe_write(const struct kv *kv, const struct place *place)

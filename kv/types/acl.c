@@ -158,7 +158,7 @@ static struct kv_argument rights_of(const struct found *user, const struct kv_ar
     return is_word(name, KV_DEFAULT_USER) ? TEXT(KV_DEFAULT_RIGHTS) : TEXT(NEW_USER);
 }
 
-void job_set_user(struct kv *kv, const struct job *job)
+void op_set_user(struct kv *kv, const struct op_context *ctx)
 {
     struct kv *users = kv_database_of(kv, KV_USERS);
     struct kv_argument name = { 0 }, word;
@@ -166,28 +166,28 @@ void job_set_user(struct kv *kv, const struct job *job)
     size_t offset = 0;
 
     kv->store->observed = NULL; /* this is no event of a key */
-    (void)kv_op_next(job->op, &offset, &name);
-    (void)job_find(users, &name, &user);
+    (void)kv_op_next(ctx->op, &offset, &name);
+    (void)op_find(users, &name, &user);
     const struct kv_argument before = rights_of(&user, &name);
-    const size_t room = before.size + job->op->arguments_size + sizeof KV_DEFAULT_RIGHTS;
-    uint8_t *rights = job_scratch(users, room);
+    const size_t room = before.size + ctx->op->arguments_size + sizeof KV_DEFAULT_RIGHTS;
+    uint8_t *rights = op_scratch(users, room);
     uint32_t size = before.size;
     const char *refusal = NULL;
     memcpy(rights, before.bytes, size);
-    while (refusal == NULL && kv_op_next(job->op, &offset, &word))
+    while (refusal == NULL && kv_op_next(ctx->op, &offset, &word))
         refusal = kv_change_rights(rights, &size, &word);
     if (refusal == NULL && size > KV_USER_RIGHTS_MAX)
         refusal = "ERR a user has at most 16384 bytes of rules";
     if (refusal != NULL) {
-        job_tell_answer(job, &(struct kv_answer){ .type = KV_ANSWER_REFUSAL,
-                                                  .bytes = (const uint8_t *)refusal,
-                                                  .size = (uint32_t)strlen(refusal) });
+        op_reply(ctx, &(struct kv_reply){ .type = KV_REPLY_ERROR_TEXT,
+                                          .bytes = (const uint8_t *)refusal,
+                                          .size = (uint32_t)strlen(refusal) });
     } else {
-        job_write(users, &user.place, &(struct content){ .value = rights, .size = size });
-        job_tell(job, KV_ANSWER_OK);
+        op_write(users, &user.place, &(struct content){ .value = rights, .size = size });
+        op_reply_plain(ctx, KV_REPLY_OK);
         tell_change(kv);
     }
-    job_scratch_release(users, rights, room);
+    op_scratch_release(users, rights, room);
 }
 
 static void store_default(struct kv *users)
@@ -195,11 +195,11 @@ static void store_default(struct kv *users)
     const struct kv_argument name = TEXT(KV_DEFAULT_USER), rights = TEXT(KV_DEFAULT_RIGHTS);
     struct found user;
 
-    (void)job_find(users, &name, &user);
-    job_write(users, &user.place, &(struct content){ .value = rights.bytes, .size = rights.size });
+    (void)op_find(users, &name, &user);
+    op_write(users, &user.place, &(struct content){ .value = rights.bytes, .size = rights.size });
 }
 
-void job_delete_users(struct kv *kv, const struct job *job)
+void op_delete_users(struct kv *kv, const struct op_context *ctx)
 {
     struct kv *users = kv_database_of(kv, KV_USERS);
     struct kv_argument name;
@@ -208,21 +208,21 @@ void job_delete_users(struct kv *kv, const struct job *job)
     int64_t count = 0;
 
     kv->store->observed = NULL;
-    while (kv_op_next(job->op, &offset, &name)) {
-        if (!job_find(users, &name, &user))
+    while (kv_op_next(ctx->op, &offset, &name)) {
+        if (!op_find(users, &name, &user))
             continue;
-        job_remove(users, &user.place);
+        op_remove(users, &user.place);
         count++;
     }
-    if (count > 0 && users->keys == 0 && (job->op->options & KV_KEEP_DEFAULT) != 0)
+    if (count > 0 && users->keys == 0 && (ctx->op->options & KV_KEEP_DEFAULT) != 0)
         store_default(users);
-    job_tell_number(job, count);
+    op_reply_number(ctx, count);
     if (count > 0)
         tell_change(kv);
 }
 
 /* Whether all names and words have a size that they may have. */
-bool job_users_are_proper(const struct kv_op *op)
+bool op_users_are_valid(const struct kv_op *op)
 {
     const bool are_names = op->opcode == KV_OP_ACL_DELUSER;
     struct kv_argument argument;

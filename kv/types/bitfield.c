@@ -49,7 +49,7 @@ static void start(const struct kv_op *op, size_t *at)
     (void)kv_op_next(op, at, &key);
 }
 
-bool job_fields_are_proper(const struct kv_op *op)
+bool op_fields_are_valid(const struct kv_op *op)
 {
     struct kv_field field;
     size_t at;
@@ -62,7 +62,7 @@ bool job_fields_are_proper(const struct kv_op *op)
     return true;
 }
 
-uint64_t job_fields_end(const struct kv_op *op)
+uint64_t op_fields_end(const struct kv_op *op)
 {
     struct kv_field field;
     uint64_t end = 0;
@@ -116,17 +116,17 @@ static bool change(const struct kv_field *field, wide was, wide *number)
 
 /* -- Calls ------------------------------------------------------------------------------------- */
 
-void job_get_fields(const struct kv *kv, const struct job *job)
+void op_get_fields(const struct kv *kv, const struct op_context *ctx)
 {
     struct kv_field field;
     struct found found;
     size_t at;
 
-    (void)job_find_first(kv, job, &found);
-    job_tell_array(job, job->op->count - 1);
-    start(job->op, &at);
-    while (next_field(job->op, &at, &field)) {
-        job_tell_number(job, (int64_t)load(&field, found.item.value, found.item.value_size));
+    (void)op_find_first(kv, ctx, &found);
+    op_reply_array(ctx, ctx->op->count - 1);
+    start(ctx->op, &at);
+    while (next_field(ctx->op, &at, &field)) {
+        op_reply_number(ctx, (int64_t)load(&field, found.item.value, found.item.value_size));
         kv_step(kv, 0);
     }
 }
@@ -142,7 +142,7 @@ static bool fields_change(const struct kv_op *op, const struct kv_item *item)
         if (field.action != KV_FIELD_GET &&
             change(&field, load(&field, item->value, item->value_size), &number))
             return true;
-    return job_fields_end(op) > item->value_size;
+    return op_fields_end(op) > item->value_size;
 }
 
 /* A value whose fields change: a copy, or the stored one. */
@@ -185,14 +185,14 @@ static void write_field(struct target *target, const struct kv_field *field, uin
 }
 
 /* Each field in place hashes a part. With more of them than parts, a copy is less work. */
-static void begin_change(const struct job *job, struct target *target)
+static void begin_change(const struct op_context *ctx, struct target *target)
 {
     struct kv *kv = target->kv;
     const uint32_t old_size = target->old.item.value_size;
 
-    if (!job_has(job, KV_IN_PARTS) || old_size <= PART_SIZE ||
-        job->op->count - 1 > old_size / PART_SIZE) {
-        target->copy = job_scratch(kv, target->size);
+    if (!op_has(ctx, KV_IN_PARTS) || old_size <= PART_SIZE ||
+        ctx->op->count - 1 > old_size / PART_SIZE) {
+        target->copy = op_scratch(kv, target->size);
         memcpy(target->copy, target->old.item.value, old_size);
         memset(target->copy + old_size, 0, target->size - old_size);
         return;
@@ -207,38 +207,38 @@ static void begin_change(const struct job *job, struct target *target)
 
 /* As in Redis, the value grows to hold all fields that are to be written, even if none of them
  * changes in the end. */
-void job_change_fields(struct kv *kv, const struct job *job)
+void op_change_fields(struct kv *kv, const struct op_context *ctx)
 {
     struct target target = { .kv = kv };
     struct kv_field field;
     size_t at;
 
-    (void)job_find_first(kv, job, &target.old);
-    const uint64_t old_size = target.old.item.value_size, end = job_fields_end(job->op);
+    (void)op_find_first(kv, ctx, &target.old);
+    const uint64_t old_size = target.old.item.value_size, end = op_fields_end(ctx->op);
     const uint64_t size = end > old_size ? end : old_size;
-    if (!job_may_stretch(kv, job, old_size, size))
+    if (!op_may_stretch(kv, ctx, old_size, size))
         return;
     target.size = (uint32_t)size;
-    if (fields_change(job->op, &target.old.item))
-        begin_change(job, &target);
-    job_tell_array(job, job->op->count - 1);
-    start(job->op, &at);
-    while (next_field(job->op, &at, &field)) {
+    if (fields_change(ctx->op, &target.old.item))
+        begin_change(ctx, &target);
+    op_reply_array(ctx, ctx->op->count - 1);
+    start(ctx->op, &at);
+    while (next_field(ctx->op, &at, &field)) {
         wide was = load(&field, value_of(&target), size), number;
         kv_step(kv, 0);
         if (field.action != KV_FIELD_GET && !change(&field, was, &number)) {
-            job_tell(job, KV_ANSWER_NULL);
+            op_reply_plain(ctx, KV_REPLY_NULL);
             continue;
         }
         if (field.action != KV_FIELD_GET)
             write_field(&target, &field, (uint64_t)number);
         if (field.action == KV_FIELD_ADD)
             was = load(&field, value_of(&target), size);
-        job_tell_number(job, (int64_t)was);
+        op_reply_number(ctx, (int64_t)was);
     }
     if (target.copy == NULL)
         return;
-    job_write(kv, &target.old.place,
-              &(struct content){ target.copy, target.size, target.old.item.expires_ms });
-    job_scratch_release(kv, target.copy, size);
+    op_write(kv, &target.old.place,
+             &(struct content){ target.copy, target.size, target.old.item.expires_ms });
+    op_scratch_release(kv, target.copy, size);
 }

@@ -11,13 +11,13 @@ static uint32_t bit_at(const uint8_t *bytes, uint64_t bit)
 
 /* -- One bit ----------------------------------------------------------------------------------- */
 
-void job_get_bit(const struct kv *kv, const struct job *job)
+void op_get_bit(const struct kv *kv, const struct op_context *ctx)
 {
     struct found found;
-    uint64_t bit = (uint64_t)job->op->numbers[0];
+    uint64_t bit = (uint64_t)ctx->op->numbers[0];
 
-    (void)job_find_first(kv, job, &found);
-    job_tell_number(job, bit / 8 < found.item.value_size ? bit_at(found.item.value, bit) : 0);
+    (void)op_find_first(kv, ctx, &found);
+    op_reply_number(ctx, bit / 8 < found.item.value_size ? bit_at(found.item.value, bit) : 0);
 }
 
 static bool bit_changes(const struct kv_op *op, const struct kv_item *item)
@@ -27,26 +27,26 @@ static bool bit_changes(const struct kv_op *op, const struct kv_item *item)
     return bit / 8 >= item->value_size || bit_at(item->value, bit) != op->numbers[1];
 }
 
-void job_set_bit(struct kv *kv, const struct job *job)
+void op_set_bit(struct kv *kv, const struct op_context *ctx)
 {
     struct found old;
-    uint64_t bit = (uint64_t)job->op->numbers[0];
-    uint32_t wanted = (uint32_t)job->op->numbers[1];
+    uint64_t bit = (uint64_t)ctx->op->numbers[0];
+    uint32_t wanted = (uint32_t)ctx->op->numbers[1];
 
-    (void)job_find_first(kv, job, &old);
+    (void)op_find_first(kv, ctx, &old);
     uint64_t old_size = old.item.value_size;
     bool is_within = bit / 8 < old_size;
     uint64_t size = is_within ? old_size : bit / 8 + 1;
     uint32_t was = is_within ? bit_at(old.item.value, bit) : 0;
-    if (!job_may_stretch(kv, job, old_size, size))
+    if (!op_may_stretch(kv, ctx, old_size, size))
         return;
-    if (bit_changes(job->op, &old.item)) {
+    if (bit_changes(ctx->op, &old.item)) {
         uint8_t byte = is_within ? old.item.value[bit / 8] : 0;
         if (was != wanted)
             byte ^= (uint8_t)(0x80u >> bit % 8);
-        (void)job_write_part(kv, job, &old, bit / 8, &(struct kv_argument){ &byte, 1 });
+        (void)op_write_part(kv, ctx, &old, bit / 8, &(struct kv_argument){ &byte, 1 });
     }
-    job_tell_number(job, was);
+    op_reply_number(ctx, was);
 }
 
 /* -- Several values ---------------------------------------------------------------------------- */
@@ -74,43 +74,43 @@ static void combine(const struct kv *kv, uint8_t *bits, const struct kv_item *it
     }
 }
 
-void job_combine_bits(struct kv *kv, const struct job *job)
+void op_combine_bits(struct kv *kv, const struct op_context *ctx)
 {
-    const enum kv_combination how = (enum kv_combination)job->op->numbers[0];
+    const enum kv_combination how = (enum kv_combination)ctx->op->numbers[0];
     struct kv_argument to, key;
     struct found found;
     struct keys keys = { 0 };
     uint64_t size = 0, shortest = UINT64_MAX, all = 0;
 
-    (void)job_next_key(kv, job->op, 1, &keys, &to);
+    (void)op_next_key(kv, ctx->op, 1, &keys, &to);
     const struct keys sources = keys;
-    while (job_next_key(kv, job->op, 1, &keys, &key)) {
-        (void)job_find(kv, &key, &found);
+    while (op_next_key(kv, ctx->op, 1, &keys, &key)) {
+        (void)op_find(kv, &key, &found);
         size = found.item.value_size > size ? found.item.value_size : size;
         shortest = found.item.value_size < shortest ? found.item.value_size : shortest;
         all += found.item.value_size;
     }
-    if (job_is_too_long(job, size) || !work_take(kv, job, all + size * WORK_BYTE))
+    if (op_is_too_long(ctx, size) || !work_take(kv, ctx, all + size * WORK_BYTE))
         return;
-    uint8_t *bits = job_scratch(kv, size);
+    uint8_t *bits = op_scratch(kv, size);
     /* The neutral start: combining it with the first value gives that value, or its inverse for
      * NOT. */
     memset(bits, how == KV_COMBINE_AND || how == KV_COMBINE_NOT ? 0xff : 0, size);
     keys = sources;
-    while (job_next_key(kv, job->op, 1, &keys, &key)) {
-        (void)job_find(kv, &key, &found);
+    while (op_next_key(kv, ctx->op, 1, &keys, &key)) {
+        (void)op_find(kv, &key, &found);
         combine(kv, bits, &found.item, how);
     }
     if (how == KV_COMBINE_AND)
         memset(bits + shortest, 0, size - shortest);
     const struct content content = { bits, (uint32_t)size, 0 };
-    bool exists = job_find(kv, &to, &found);
+    bool exists = op_find(kv, &to, &found);
     if (size > 0)
-        job_write(kv, &found.place, &content);
+        op_write(kv, &found.place, &content);
     else if (exists)
-        job_remove(kv, &found.place);
-    job_scratch_release(kv, bits, size);
-    job_tell_number(job, (int64_t)size);
+        op_remove(kv, &found.place);
+    op_scratch_release(kv, bits, size);
+    op_reply_number(ctx, (int64_t)size);
 }
 
 /* -- Ranges of bits ---------------------------------------------------------------------------- */
@@ -167,44 +167,44 @@ static struct range in_bits(struct range bytes)
 }
 
 /* The range of bits that the call names. */
-static struct range named_bits(const struct job *job, uint64_t size, bool is_strict)
+static struct range named_bits(const struct op_context *ctx, uint64_t size, bool is_strict)
 {
-    return job_has(job, KV_IN_BITS) ? job_range(job->op, size * 8, is_strict)
-                                    : in_bits(job_range(job->op, size, is_strict));
+    return op_has(ctx, KV_IN_BITS) ? op_range(ctx->op, size * 8, is_strict)
+                                   : in_bits(op_range(ctx->op, size, is_strict));
 }
 
-static void note_read(const struct kv *kv, const struct job *job, uint64_t size)
+static void note_read(const struct kv *kv, const struct op_context *ctx, uint64_t size)
 {
     kv_step(kv, size);
-    work_count(kv, job, size / 4);
+    work_count(kv, ctx, size / 4);
 }
 
-void job_count_bits(const struct kv *kv, const struct job *job)
+void op_count_bits(const struct kv *kv, const struct op_context *ctx)
 {
     struct found found;
 
-    (void)job_find_first(kv, job, &found);
-    struct range range = named_bits(job, found.item.value_size, true);
-    job_tell_number(job, (int64_t)count_ones(found.item.value, range));
-    note_read(kv, job, range.size / 8);
+    (void)op_find_first(kv, ctx, &found);
+    struct range range = named_bits(ctx, found.item.value_size, true);
+    op_reply_number(ctx, (int64_t)count_ones(found.item.value, range));
+    note_read(kv, ctx, range.size / 8);
 }
 
 /* As in Redis, a value counts as followed by endless zeros, unless the call gives an end. */
-void job_find_bit(const struct kv *kv, const struct job *job)
+void op_find_bit(const struct kv *kv, const struct op_context *ctx)
 {
     struct kv_argument arguments[2]; /* key, bit */
     struct found found;
 
-    job_arguments(job, arguments, 2);
+    op_arguments(ctx, arguments, 2);
     uint32_t wanted = arguments[1].bytes[0];
-    if (!job_find(kv, &arguments[0], &found)) {
-        job_tell_number(job, wanted == 0 ? 0 : -1);
+    if (!op_find(kv, &arguments[0], &found)) {
+        op_reply_number(ctx, wanted == 0 ? 0 : -1);
         return;
     }
-    struct range range = named_bits(job, found.item.value_size, false);
+    struct range range = named_bits(ctx, found.item.value_size, false);
     uint64_t at = find_bit(found.item.value, range, wanted);
-    note_read(kv, job, (at - range.from) / 8);
+    note_read(kv, ctx, (at - range.from) / 8);
     bool is_found = at < range.from + range.size;
-    bool has_zeros_after = range.size > 0 && wanted == 0 && !job_has(job, KV_TO_GIVEN);
-    job_tell_number(job, is_found || has_zeros_after ? (int64_t)at : -1);
+    bool has_zeros_after = range.size > 0 && wanted == 0 && !op_has(ctx, KV_TO_GIVEN);
+    op_reply_number(ctx, is_found || has_zeros_after ? (int64_t)at : -1);
 }

@@ -86,25 +86,25 @@ static void tell_swap(const struct store *store)
         store->observer->on_swap(store->observer->context);
 }
 
-void job_clear(struct kv *kv, const struct job *job)
+void op_clear(struct kv *kv, const struct op_context *ctx)
 {
     uint64_t few = REMOVE_KEYS_MAX;
 
-    if (job->op->numbers[0] == 0)
+    if (ctx->op->numbers[0] == 0)
         clear(kv, &few);
-    for (uint32_t i = 0; job->op->numbers[0] != 0 && i < KV_DATABASES; i++)
+    for (uint32_t i = 0; ctx->op->numbers[0] != 0 && i < KV_DATABASES; i++)
         clear(kv_database_of(kv, i), &few);
     tell_swap(kv->store);
-    job_tell(job, KV_ANSWER_OK);
+    op_reply_plain(ctx, KV_REPLY_OK);
 }
 
 /* -- Exchanging -------------------------------------------------------------------------------- */
 
 /* Whatever is in them: a database itself is small. */
-void job_swap(struct kv *kv, const struct job *job)
+void op_swap(struct kv *kv, const struct op_context *ctx)
 {
-    struct kv *one = kv_database_of(kv, (uint32_t)job->op->numbers[0]);
-    struct kv *other = kv_database_of(kv, (uint32_t)job->op->numbers[1]);
+    struct kv *one = kv_database_of(kv, (uint32_t)ctx->op->numbers[0]);
+    struct kv *other = kv_database_of(kv, (uint32_t)ctx->op->numbers[1]);
     struct store *store = kv->store;
     struct kv was_one;
 
@@ -117,12 +117,12 @@ void job_swap(struct kv *kv, const struct job *job)
     one->items.memory = &one->memory;
     other->items.memory = &other->memory;
     for (int i = 0; i < 2; i++)
-        if (store->database_count <= job->op->numbers[i])
-            store->database_count = (uint32_t)job->op->numbers[i] + 1;
+        if (store->database_count <= ctx->op->numbers[i])
+            store->database_count = (uint32_t)ctx->op->numbers[i] + 1;
     observe_database(one, "\0swapdb");
     observe_database(other, "\0swapdb");
     tell_swap(store);
-    job_tell(job, KV_ANSWER_OK);
+    op_reply_plain(ctx, KV_REPLY_OK);
 }
 
 /* -- Giving back ------------------------------------------------------------------------------- */

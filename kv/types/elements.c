@@ -9,31 +9,31 @@
 /* -- Collections of keys ----------------------------------------------------------------------- */
 
 /* Costs are computed before the type is checked. A key of another type then counts as missing. */
-static void open_found(const struct kv *kv, const struct job *job, struct opened *opened)
+static void open_found(const struct kv *kv, const struct op_context *ctx, struct opened *opened)
 {
-    const enum kv_type type = job_value_type(job->op);
+    const enum kv_type type = op_value_type(ctx->op);
     struct collection_value value = { type, false, (const uint8_t *)"", 0 };
 
-    if (opened->found.item.version != 0 && job_takes_type(job->op, opened->found.item.type))
+    if (opened->found.item.version != 0 && op_takes_type(ctx->op, opened->found.item.type))
         value = kv_collection_of(&opened->found.item);
     opened->has_changed = false;
     collection_open(&opened->elements, kv->items.pages, &value);
 }
 
-void job_open(const struct kv *kv, const struct job *job, struct opened *opened)
+void op_open(const struct kv *kv, const struct op_context *ctx, struct opened *opened)
 {
-    (void)job_find_first(kv, job, &opened->found);
-    open_found(kv, job, opened);
+    (void)op_find_first(kv, ctx, &opened->found);
+    open_found(kv, ctx, opened);
 }
 
-void job_open_key(const struct kv *kv, const struct job *job, const struct kv_argument *key,
-                  struct opened *opened)
+void op_open_key(const struct kv *kv, const struct op_context *ctx, const struct kv_argument *key,
+                 struct opened *opened)
 {
-    (void)job_find(kv, key, &opened->found);
-    open_found(kv, job, opened);
+    (void)op_find(kv, key, &opened->found);
+    open_found(kv, ctx, opened);
 }
 
-void job_begin_change(struct kv *kv, struct opened *opened)
+void op_begin_change(struct kv *kv, struct opened *opened)
 {
     const bool is_dead = opened->found.item.version == 0; /* or not there */
 
@@ -45,17 +45,17 @@ void job_begin_change(struct kv *kv, struct opened *opened)
 static void begin_put(struct kv *kv, struct opened *opened, const struct element *element)
 {
     kv_note_size(kv->store, element_size(opened->elements.type, element));
-    job_begin_change(kv, opened);
+    op_begin_change(kv, opened);
 }
 
-bool job_put(struct kv *kv, struct opened *opened, const struct element *element)
+bool op_put(struct kv *kv, struct opened *opened, const struct element *element)
 {
     begin_put(kv, opened, element);
     return collection_put(&opened->elements, element);
 }
 
-void job_put_there(struct kv *kv, struct opened *opened, const struct lookup *lookup,
-                   const struct element *element)
+void op_put_there(struct kv *kv, struct opened *opened, const struct lookup *lookup,
+                  const struct element *element)
 {
     begin_put(kv, opened, element);
     collection_put_there(&opened->elements, lookup, element);
@@ -76,7 +76,7 @@ static struct kv_item item_of(struct kv *kv, const struct place *place,
     };
 }
 
-void job_end_change(struct kv *kv, struct opened *opened)
+void op_end_change(struct kv *kv, struct opened *opened)
 {
     const struct collection_value value = collection_value(&opened->elements);
     struct place *place = &opened->found.place;
@@ -89,51 +89,51 @@ void job_end_change(struct kv *kv, struct opened *opened)
     kv_close_item(kv, place, value.size == 0 ? NULL : &item, opened->old);
 }
 
-void job_write_collection(struct kv *kv, const struct kv_argument *key,
-                          struct collection *collection)
+void op_write_collection(struct kv *kv, const struct kv_argument *key,
+                         struct collection *collection)
 {
     const struct collection_value value = collection_value(collection);
     struct found old;
 
-    bool exists = job_find(kv, key, &old);
+    bool exists = op_find(kv, key, &old);
     if (value.size > 0) {
         if (kv->store->observed != NULL)
             observe_write(kv, &old.place);
         const struct kv_item item = item_of(kv, &old.place, &value, 0);
         kv_write_item(kv, &old.place, &item);
     } else if (exists) {
-        job_remove(kv, &old.place);
+        op_remove(kv, &old.place);
     }
 }
 
-bool job_is_full(const struct kv_item *item)
+bool op_is_full(const struct kv_item *item)
 {
     const struct collection_value value = kv_collection_of(item);
 
-    return collection_sums(&value).count > JOB_ELEMENTS_MAX;
+    return collection_sums(&value).count > OP_ELEMENTS_MAX;
 }
 
-void job_store_result(struct kv *kv, const struct job *job, job_combine *combine)
+void op_store_result(struct kv *kv, const struct op_context *ctx, op_combine *combine)
 {
     struct collection result;
     struct kv_argument to;
 
-    job_arguments(job, &to, 1);
-    if (!combine(kv, job, 1, &result))
+    op_arguments(ctx, &to, 1);
+    if (!combine(kv, ctx, 1, &result))
         return;
-    job_tell_number(job, collection_count(&result));
-    job_write_collection(kv, &to, &result);
+    op_reply_number(ctx, collection_count(&result));
+    op_write_collection(kv, &to, &result);
 }
 
-void job_tell_result(const struct kv *kv, const struct job *job, job_combine *combine,
-                     void (*tell)(const struct job *job, const struct collection *result))
+void op_reply_result(const struct kv *kv, const struct op_context *ctx, op_combine *combine,
+                     void (*tell)(const struct op_context *ctx, const struct collection *result))
 {
     const uint64_t pages_bytes = kv->items.pages->memory.bytes;
     struct collection result;
 
-    if (!combine(kv, job, 0, &result))
+    if (!combine(kv, ctx, 0, &result))
         return;
-    tell(job, &result);
+    tell(ctx, &result);
     const struct collection_value value = collection_value(&result);
     collection_drop(kv->items.pages, &value);
     pages_shrink_to(kv->items.pages, pages_bytes);
@@ -150,47 +150,47 @@ static void skip_key(const struct kv_op *op, size_t *at)
     (void)kv_op_next(op, at, &key);
 }
 
-bool job_has_too_long(const struct job *job)
+bool op_has_too_long(const struct op_context *ctx)
 {
     struct kv_argument argument;
     uint32_t longest = 0;
     size_t at;
 
-    for (skip_key(job->op, &at); kv_op_next(job->op, &at, &argument);)
+    for (skip_key(ctx->op, &at); kv_op_next(ctx->op, &at, &argument);)
         longest = argument.size > longest ? argument.size : longest;
-    return job_is_too_long(job, longest);
+    return op_is_too_long(ctx, longest);
 }
 
 /* Fields with their values, or members. A member that is already there changes nothing. */
-void job_put_elements(struct kv *kv, const struct job *job)
+void op_put_elements(struct kv *kv, const struct op_context *ctx)
 {
-    const bool has_values = job_value_type(job->op) == KV_TYPE_HASH;
-    const bool is_new_only = !has_values || job_has(job, KV_IF_ABSENT);
+    const bool has_values = op_value_type(ctx->op) == KV_TYPE_HASH;
+    const bool is_new_only = !has_values || op_has(ctx, KV_IF_ABSENT);
     struct element element = { 0 };
     struct lookup lookup;
     struct opened opened;
     int64_t added = 0;
     size_t at;
 
-    if (job_has_too_long(job))
+    if (op_has_too_long(ctx))
         return;
-    job_open(kv, job, &opened);
-    skip_key(job->op, &at);
-    while (kv_op_next(job->op, &at, &element.name) &&
-           (!has_values || kv_op_next(job->op, &at, &element.value))) {
+    op_open(kv, ctx, &opened);
+    skip_key(ctx->op, &at);
+    while (kv_op_next(ctx->op, &at, &element.name) &&
+           (!has_values || kv_op_next(ctx->op, &at, &element.value))) {
         const bool is_new = !collection_look_up(&opened.elements, &element.name, &lookup);
         if (is_new || !is_new_only)
-            job_put_there(kv, &opened, &lookup, &element);
+            op_put_there(kv, &opened, &lookup, &element);
         added += is_new;
     }
-    job_end_change(kv, &opened);
-    if (job_has(job, KV_AS_WORD))
-        job_tell(job, KV_ANSWER_OK);
+    op_end_change(kv, &opened);
+    if (op_has(ctx, KV_AS_WORD))
+        op_reply_plain(ctx, KV_REPLY_OK);
     else
-        job_tell_number(job, added);
+        op_reply_number(ctx, added);
 }
 
-void job_remove_elements(struct kv *kv, const struct job *job)
+void op_remove_elements(struct kv *kv, const struct op_context *ctx)
 {
     struct kv_argument name;
     struct opened opened;
@@ -198,139 +198,137 @@ void job_remove_elements(struct kv *kv, const struct job *job)
     int64_t removed = 0;
     size_t at;
 
-    job_open(kv, job, &opened);
-    skip_key(job->op, &at);
-    while (kv_op_next(job->op, &at, &name)) {
+    op_open(kv, ctx, &opened);
+    skip_key(ctx->op, &at);
+    while (kv_op_next(ctx->op, &at, &name)) {
         if (!opened.has_changed && !collection_get(&opened.elements, &name, &old))
             continue;
-        job_begin_change(kv, &opened);
+        op_begin_change(kv, &opened);
         removed += collection_remove(&opened.elements, &name);
     }
-    job_end_change(kv, &opened);
-    job_tell_number(job, removed);
+    op_end_change(kv, &opened);
+    op_reply_number(ctx, removed);
 }
 
 /* -- Reading ----------------------------------------------------------------------------------- */
 
-void job_count_elements(const struct kv *kv, const struct job *job)
+void op_count_elements(const struct kv *kv, const struct op_context *ctx)
 {
     struct opened opened;
 
-    job_open(kv, job, &opened);
-    job_tell_number(job, collection_count(&opened.elements));
+    op_open(kv, ctx, &opened);
+    op_reply_number(ctx, collection_count(&opened.elements));
 }
 
 /* Tells something about each element that the call names; `found` is NULL if there is none. */
-static void tell_each(const struct kv *kv, const struct job *job,
-                      void (*tell)(const struct job *job, const struct element *found))
+static void tell_each(const struct kv *kv, const struct op_context *ctx,
+                      void (*tell)(const struct op_context *ctx, const struct element *found))
 {
     struct kv_argument name;
     struct element found;
     struct opened opened;
     size_t at;
 
-    job_open(kv, job, &opened);
-    skip_key(job->op, &at);
-    while (kv_op_next(job->op, &at, &name))
-        tell(job, collection_get(&opened.elements, &name, &found) ? &found : NULL);
+    op_open(kv, ctx, &opened);
+    skip_key(ctx->op, &at);
+    while (kv_op_next(ctx->op, &at, &name))
+        tell(ctx, collection_get(&opened.elements, &name, &found) ? &found : NULL);
 }
 
 /* Of a member of a sorted set, the score. */
-static void tell_value(const struct job *job, const struct element *found)
+static void tell_value(const struct op_context *ctx, const struct element *found)
 {
-    if (found != NULL && job_value_type(job->op) == KV_TYPE_SORTED_SET)
-        job_tell_score(job, found->score, KV_FORM_DOUBLE);
+    if (found != NULL && op_value_type(ctx->op) == KV_TYPE_ZSET)
+        op_reply_score(ctx, found->score, KV_FORM_DOUBLE);
     else if (found != NULL)
-        job_tell_bytes(job, found->value.bytes, found->value.size);
+        op_reply_bytes(ctx, found->value.bytes, found->value.size);
     else
-        job_tell(job, KV_ANSWER_NULL);
+        op_reply_plain(ctx, KV_REPLY_NULL);
 }
 
-static void tell_length(const struct job *job, const struct element *found)
+static void tell_length(const struct op_context *ctx, const struct element *found)
 {
-    job_tell_number(job, found != NULL ? found->value.size : 0);
+    op_reply_number(ctx, found != NULL ? found->value.size : 0);
 }
 
-static void tell_presence(const struct job *job, const struct element *found)
+static void tell_presence(const struct op_context *ctx, const struct element *found)
 {
-    job_tell_number(job, found != NULL);
+    op_reply_number(ctx, found != NULL);
 }
 
-void job_get_value(const struct kv *kv, const struct job *job)
+void op_get_value(const struct kv *kv, const struct op_context *ctx)
 {
-    tell_each(kv, job, tell_value);
+    tell_each(kv, ctx, tell_value);
 }
 
-void job_get_values(const struct kv *kv, const struct job *job)
+void op_get_values(const struct kv *kv, const struct op_context *ctx)
 {
-    job_tell_array(job, job->op->count - 1);
-    tell_each(kv, job, tell_value);
+    op_reply_array(ctx, ctx->op->count - 1);
+    tell_each(kv, ctx, tell_value);
 }
 
-void job_value_length(const struct kv *kv, const struct job *job)
+void op_value_length(const struct kv *kv, const struct op_context *ctx)
 {
-    tell_each(kv, job, tell_length);
+    tell_each(kv, ctx, tell_length);
 }
 
-void job_has_element(const struct kv *kv, const struct job *job)
+void op_has_element(const struct kv *kv, const struct op_context *ctx)
 {
-    tell_each(kv, job, tell_presence);
+    tell_each(kv, ctx, tell_presence);
 }
 
-void job_has_elements(const struct kv *kv, const struct job *job)
+void op_has_elements(const struct kv *kv, const struct op_context *ctx)
 {
-    job_tell_array(job, job->op->count - 1);
-    tell_each(kv, job, tell_presence);
+    op_reply_array(ctx, ctx->op->count - 1);
+    tell_each(kv, ctx, tell_presence);
 }
 
-static void tell_name(const struct job *job, const struct element *element)
+static void tell_name(const struct op_context *ctx, const struct element *element)
 {
-    job_tell_bytes(job, element->name.bytes, element->name.size);
+    op_reply_bytes(ctx, element->name.bytes, element->name.size);
 }
 
-void job_tell_set(const struct job *job, uint32_t count)
+void op_reply_set(const struct op_context *ctx, uint32_t count)
 {
-    job_tell_answer(job,
-                    &(struct kv_answer){ KV_ANSWER_ARRAY, .form = KV_FORM_SET, .number = count });
+    op_reply(ctx, &(struct kv_reply){ KV_REPLY_ARRAY, .form = KV_FORM_SET, .number = count });
 }
 
-void job_tell_members(const struct job *job, const struct collection *set)
+void op_reply_members(const struct op_context *ctx, const struct collection *set)
 {
     const uint32_t count = collection_count(set);
     struct element member;
     struct walk walk;
 
-    job_tell_set(job, count);
+    op_reply_set(ctx, count);
     collection_walk(&walk, set, 0, count, false);
     while (collection_next(&walk, &member))
-        tell_name(job, &member);
+        tell_name(ctx, &member);
 }
 
-void job_all_members(const struct kv *kv, const struct job *job)
+void op_all_members(const struct kv *kv, const struct op_context *ctx)
 {
     struct opened set;
 
-    job_open(kv, job, &set);
-    job_tell_members(job, &set.elements);
+    op_open(kv, ctx, &set);
+    op_reply_members(ctx, &set.elements);
 }
 
-void job_all_fields(const struct kv *kv, const struct job *job)
+void op_all_fields(const struct kv *kv, const struct op_context *ctx)
 {
-    const bool has_both = !job_has(job, KV_ONLY_NAMES | KV_ONLY_VALUES);
+    const bool has_both = !op_has(ctx, KV_ONLY_NAMES | KV_ONLY_VALUES);
     struct element field;
     struct opened hash;
     struct walk walk;
 
-    job_open(kv, job, &hash);
+    op_open(kv, ctx, &hash);
     const uint32_t count = collection_count(&hash.elements);
-    job_tell_answer(
-        job, &(struct kv_answer){ has_both ? KV_ANSWER_MAP : KV_ANSWER_ARRAY, .number = count });
+    op_reply(ctx, &(struct kv_reply){ has_both ? KV_REPLY_MAP : KV_REPLY_ARRAY, .number = count });
     collection_walk(&walk, &hash.elements, 0, count, false);
     while (collection_next(&walk, &field)) {
-        if (!job_has(job, KV_ONLY_VALUES))
-            tell_name(job, &field);
-        if (!job_has(job, KV_ONLY_NAMES))
-            tell_value(job, &field);
+        if (!op_has(ctx, KV_ONLY_VALUES))
+            tell_name(ctx, &field);
+        if (!op_has(ctx, KV_ONLY_NAMES))
+            tell_value(ctx, &field);
     }
 }
 
@@ -350,7 +348,7 @@ static uint32_t shuffled(uint32_t i, uint32_t count, uint64_t random)
         uint32_t left = i >> half, right = i & mask;
         for (uint32_t round = 0; round < 4; round++) {
             uint32_t next =
-                left ^ ((uint32_t)job_mix(random ^ (uint64_t)round << 32 ^ right) & mask);
+                left ^ ((uint32_t)op_mix(random ^ (uint64_t)round << 32 ^ right) & mask);
             left = right;
             right = next;
         }
@@ -361,65 +359,65 @@ static uint32_t shuffled(uint32_t i, uint32_t count, uint64_t random)
 
 static uint32_t any_below(uint32_t count, uint64_t *random)
 {
-    *random = job_mix(*random + UINT64_C(0x9e3779b97f4a7c15));
+    *random = op_mix(*random + UINT64_C(0x9e3779b97f4a7c15));
     return (uint32_t)((*random >> 32) * count >> 32);
 }
 
 /* The call's numbers are a random one and how many elements are wanted: one and the same may come
  * several times if it is negative. */
-void job_random_elements(const struct kv *kv, const struct job *job)
+void op_random_elements(const struct kv *kv, const struct op_context *ctx)
 {
-    const bool with_values = job_has(job, KV_WITH_VALUES), has_count = job_has(job, KV_TO_GIVEN);
-    const int64_t wanted = job_wanted(job->op);
-    uint64_t random = job_mix((uint64_t)job->op->numbers[0]);
+    const bool with_values = op_has(ctx, KV_WITH_VALUES), has_count = op_has(ctx, KV_TO_GIVEN);
+    const int64_t wanted = op_count_given(ctx->op);
+    uint64_t random = op_mix((uint64_t)ctx->op->numbers[0]);
     struct element element;
     struct opened opened;
 
-    job_open(kv, job, &opened);
+    op_open(kv, ctx, &opened);
     const uint32_t count = collection_count(&opened.elements);
     int64_t told = count == 0 ? 0 : wanted < 0 ? -wanted : wanted > count ? count : wanted;
     if (has_count)
-        job_tell_answer(job, &(struct kv_answer){ with_values ? KV_ANSWER_PAIRS : KV_ANSWER_ARRAY,
-                                                  .number = told });
+        op_reply(ctx, &(struct kv_reply){ with_values ? KV_REPLY_PAIRS : KV_REPLY_ARRAY,
+                                          .number = told });
     else if (count == 0)
-        job_tell(job, KV_ANSWER_NULL);
+        op_reply_plain(ctx, KV_REPLY_NULL);
     for (int64_t i = 0; i < told; i++) {
         uint32_t place =
             wanted < 0 ? any_below(count, &random) : shuffled((uint32_t)i, count, random);
         collection_at(&opened.elements, place, &element);
         if (with_values)
-            job_tell_answer(job, &(struct kv_answer){ KV_ANSWER_PAIR, .number = 2 });
-        tell_name(job, &element);
+            op_reply(ctx, &(struct kv_reply){ KV_REPLY_PAIR, .number = 2 });
+        tell_name(ctx, &element);
         if (with_values)
-            tell_value(job, &element);
+            tell_value(ctx, &element);
     }
 }
 
-void job_pop_members(struct kv *kv, const struct job *job)
+void op_pop_members(struct kv *kv, const struct op_context *ctx)
 {
-    const bool has_count = job_has(job, KV_TO_GIVEN);
-    const int64_t wanted = job_wanted(job->op);
-    uint64_t random = (uint64_t)job->op->numbers[0];
+    const bool has_count = op_has(ctx, KV_TO_GIVEN);
+    const int64_t wanted = op_count_given(ctx->op);
+    uint64_t random = (uint64_t)ctx->op->numbers[0];
     struct element member;
     struct opened set;
 
-    job_open(kv, job, &set);
+    op_open(kv, ctx, &set);
     uint32_t count = collection_count(&set.elements);
     const uint32_t least = wanted < count ? count - (uint32_t)wanted : 0;
-    if (!work_take(kv, job, (uint64_t)(count - least) * WORK_CHANGE))
+    if (!work_take(kv, ctx, (uint64_t)(count - least) * WORK_CHANGE))
         return;
     if (has_count)
-        job_tell_set(job, count - least);
+        op_reply_set(ctx, count - least);
     else if (count == 0)
-        job_tell(job, KV_ANSWER_NULL);
+        op_reply_plain(ctx, KV_REPLY_NULL);
     for (; count > least; count--) {
         uint32_t place = any_below(count, &random);
-        job_begin_change(kv, &set);
+        op_begin_change(kv, &set);
         collection_at(&set.elements, place, &member);
-        tell_name(job, &member);
+        tell_name(ctx, &member);
         collection_cut(&set.elements, place, 1);
     }
-    job_end_change(kv, &set);
+    op_end_change(kv, &set);
 }
 
 /* -- Scans ------------------------------------------------------------------------------------- */
@@ -427,7 +425,7 @@ void job_pop_members(struct kv *kv, const struct job *job)
 /* An array starts with its length. So the elements are visited twice: the first time, one bit for
  * each records whether it matches. */
 struct scan {
-    const struct job *job;
+    const struct op_context *ctx;
     struct glob glob;
     bool has_pattern;
     uint32_t visited, matched, looked_at_again, told;
@@ -456,11 +454,11 @@ static void tell_match(void *context, const struct element *element)
 
     if ((scan->matches[i / 64] >> i % 64 & 1) == 0 || scan->told == scan->matched)
         return;
-    tell_name(scan->job, element);
-    if (job_value_type(scan->job->op) == KV_TYPE_HASH)
-        tell_value(scan->job, element);
-    else if (job_value_type(scan->job->op) == KV_TYPE_SORTED_SET)
-        job_tell_score(scan->job, element->score, KV_FORM_PLAIN);
+    tell_name(scan->ctx, element);
+    if (op_value_type(scan->ctx->op) == KV_TYPE_HASH)
+        tell_value(scan->ctx, element);
+    else if (op_value_type(scan->ctx->op) == KV_TYPE_ZSET)
+        op_reply_score(scan->ctx, element->score, KV_FORM_PLAIN);
     scan->told++;
 }
 
@@ -470,7 +468,7 @@ static void tell_match(void *context, const struct element *element)
 static uint32_t find_matches(struct scan *scan, const struct collection *collection,
                              uint32_t cursor)
 {
-    const int64_t wanted = scan->job->op->numbers[1];
+    const int64_t wanted = scan->ctx->op->numbers[1];
     uint32_t steps = 0;
 
     do {
@@ -487,28 +485,28 @@ static uint32_t find_matches(struct scan *scan, const struct collection *collect
     return cursor;
 }
 
-void job_scan_elements(const struct kv *kv, const struct job *job)
+void op_scan_elements(const struct kv *kv, const struct op_context *ctx)
 {
-    const uint32_t from = (uint32_t)job->op->numbers[0];
-    const uint32_t pieces = job_value_type(job->op) == KV_TYPE_SET ? 1 : 2;
-    struct scan scan = { .job = job };
+    const uint32_t from = (uint32_t)ctx->op->numbers[0];
+    const uint32_t pieces = op_value_type(ctx->op) == KV_TYPE_SET ? 1 : 2;
+    struct scan scan = { .ctx = ctx };
     struct kv_argument pattern = { 0 };
     struct opened opened;
     size_t at;
 
-    job_open(kv, job, &opened);
-    skip_key(job->op, &at);
-    scan.has_pattern = kv_op_next(job->op, &at, &pattern);
+    op_open(kv, ctx, &opened);
+    skip_key(ctx->op, &at);
+    scan.has_pattern = kv_op_next(ctx->op, &at, &pattern);
     scan.glob = (struct glob){ pattern.bytes, pattern.size, SCAN_STEPS_MAX };
     uint32_t next = find_matches(&scan, &opened.elements, from);
-    job_count_search(kv, job, scan.visited, SCAN_STEPS_MAX - scan.glob.steps);
+    op_count_search(kv, ctx, scan.visited, SCAN_STEPS_MAX - scan.glob.steps);
     if (scan.glob.steps == 0 && scan.visited == 0) {
-        job_tell_error(job, KV_TOO_MANY);
+        op_reply_error(ctx, KV_TOO_MANY);
         return;
     }
-    job_tell_array(job, 2);
-    job_tell_cursor(job, next);
-    job_tell_array(job, scan.matched * pieces);
+    op_reply_array(ctx, 2);
+    op_reply_cursor(ctx, next);
+    op_reply_array(ctx, scan.matched * pieces);
     for (uint32_t cursor = from; scan.told < scan.matched;)
         cursor = collection_scan(&opened.elements, cursor, 1, tell_match, &scan);
 }

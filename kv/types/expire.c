@@ -13,7 +13,7 @@ static int64_t signed_ms(uint64_t ms)
 }
 
 /* As in Redis, Unix times have 63 bits. Later times cannot be expressed. */
-bool job_expires_ms(const struct kv *kv, const struct kv_op *op, uint64_t *expires_ms)
+bool op_expires_ms(const struct kv *kv, const struct kv_op *op, uint64_t *expires_ms)
 {
     int64_t now, then = op->numbers[0], left;
 
@@ -35,38 +35,38 @@ bool job_expires_ms(const struct kv *kv, const struct kv_op *op, uint64_t *expir
     return true;
 }
 
-bool job_expires_later(const struct kv *kv, const struct job *job, uint64_t *expires_ms)
+bool op_expires_later(const struct kv *kv, const struct op_context *ctx, uint64_t *expires_ms)
 {
-    bool has_time = job_has(job, KV_AT_FROM_NOW | KV_AT_UNIX);
-    if ((!has_time || job->op->numbers[0] > 0) && job_expires_ms(kv, job->op, expires_ms))
+    bool has_time = op_has(ctx, KV_AT_FROM_NOW | KV_AT_UNIX);
+    if ((!has_time || ctx->op->numbers[0] > 0) && op_expires_ms(kv, ctx->op, expires_ms))
         return true;
-    job_tell_error(job, KV_BAD_TIME);
+    op_reply_error(ctx, KV_BAD_TIME);
     return false;
 }
 
-bool job_expires_new(const struct kv *kv, const struct job *job, struct opened *opened)
+bool op_expires_new(const struct kv *kv, const struct op_context *ctx, struct opened *opened)
 {
     struct kv_item *item = &opened->found.item;
     uint64_t expires_ms;
 
-    if (!job_expires_later(kv, job, &expires_ms))
+    if (!op_expires_later(kv, ctx, &expires_ms))
         return false;
     if (item->version == 0)
         item->expires_ms = expires_ms;
     return true;
 }
 
-int64_t job_left_ms(const struct job *job, uint64_t expires_ms)
+int64_t op_left_ms(const struct op_context *ctx, uint64_t expires_ms)
 {
     if (expires_ms == 0)
         return -1;
-    return expires_ms > job->clock_ms ? signed_ms(expires_ms - job->clock_ms) : 0;
+    return expires_ms > ctx->clock_ms ? signed_ms(expires_ms - ctx->clock_ms) : 0;
 }
 
-void job_set_unix_time(struct kv *kv, const struct job *job)
+void op_set_unix_time(struct kv *kv, const struct op_context *ctx)
 {
-    kv->store->unix_ms = job->op->numbers[0];
-    job_tell(job, KV_ANSWER_OK);
+    kv->store->unix_ms = ctx->op->numbers[0];
+    op_reply_plain(ctx, KV_REPLY_OK);
 }
 
 /* -- Expiries ---------------------------------------------------------------------------------- */
@@ -75,56 +75,56 @@ void job_set_unix_time(struct kv *kv, const struct job *job)
 static void change_expiry(struct kv *kv, struct found *found, uint64_t expires_ms)
 {
     if (expires_ms != 0 && expires_ms <= kv->store->clock_ms)
-        job_remove(kv, &found->place);
+        op_remove(kv, &found->place);
     else
-        job_write_expiry(kv, found, expires_ms);
+        op_write_expiry(kv, found, expires_ms);
 }
 
 /* Whether the options allow a change of the expiry from `old_ms` to `new_ms`. An `old_ms` of 0
  * means never, which is the latest. */
-static bool may_expire(const struct job *job, uint64_t old_ms, uint64_t new_ms)
+static bool may_expire(const struct op_context *ctx, uint64_t old_ms, uint64_t new_ms)
 {
-    if (job_has(job, KV_IF_ABSENT) && old_ms != 0)
+    if (op_has(ctx, KV_IF_ABSENT) && old_ms != 0)
         return false;
-    if (job_has(job, KV_IF_PRESENT) && old_ms == 0)
+    if (op_has(ctx, KV_IF_PRESENT) && old_ms == 0)
         return false;
-    if (job_has(job, KV_IF_LATER) && (old_ms == 0 || new_ms <= old_ms))
+    if (op_has(ctx, KV_IF_LATER) && (old_ms == 0 || new_ms <= old_ms))
         return false;
-    return !job_has(job, KV_IF_EARLIER) || old_ms == 0 || new_ms < old_ms;
+    return !op_has(ctx, KV_IF_EARLIER) || old_ms == 0 || new_ms < old_ms;
 }
 
-void job_expire(struct kv *kv, const struct job *job)
+void op_expire(struct kv *kv, const struct op_context *ctx)
 {
     struct found found;
     uint64_t expires_ms;
 
-    if (!job_expires_ms(kv, job->op, &expires_ms)) {
-        job_tell_error(job, KV_BAD_TIME);
+    if (!op_expires_ms(kv, ctx->op, &expires_ms)) {
+        op_reply_error(ctx, KV_BAD_TIME);
         return;
     }
-    if (!job_find_first(kv, job, &found) || !may_expire(job, found.item.expires_ms, expires_ms)) {
-        job_tell_number(job, 0);
+    if (!op_find_first(kv, ctx, &found) || !may_expire(ctx, found.item.expires_ms, expires_ms)) {
+        op_reply_number(ctx, 0);
         return;
     }
     change_expiry(kv, &found, expires_ms);
-    job_tell_number(job, 1);
+    op_reply_number(ctx, 1);
 }
 
-void job_persist(struct kv *kv, const struct job *job)
+void op_persist(struct kv *kv, const struct op_context *ctx)
 {
     struct found found;
 
-    bool expires = job_find_first(kv, job, &found) && found.item.expires_ms != 0;
+    bool expires = op_find_first(kv, ctx, &found) && found.item.expires_ms != 0;
     if (expires)
-        job_write_expiry(kv, &found, 0);
-    job_tell_number(job, expires);
+        op_write_expiry(kv, &found, 0);
+    op_reply_number(ctx, expires);
 }
 
 static bool has_ended(const struct kv *kv, const struct kv_argument *key, uint64_t clock_ms)
 {
     struct found found;
 
-    return job_find(kv, key, &found) && found.item.expires_ms != 0 &&
+    return op_find(kv, key, &found) && found.item.expires_ms != 0 &&
            found.item.expires_ms <= clock_ms;
 }
 
@@ -137,33 +137,33 @@ bool kv_op_hits_expired_key(const struct kv *kv, const struct kv_op *op, uint64_
 
     for (uint32_t i = 0; kv_op_next(op, &offset, &argument); i++)
         if (kv_op_has_key_at(op, i) &&
-            has_ended(kv_database(kv, job_database(op, i)), &argument, clock_ms))
+            has_ended(kv_database(kv, op_key_database(op, i)), &argument, clock_ms))
             return true;
     if (op->opcode != KV_OP_MULTI)
         return false;
-    while (job_next_watched(op, &watched))
+    while (op_next_watched(op, &watched))
         if (has_ended(kv_database(kv, watched.database), &watched.key, clock_ms))
             return true;
-    job_together_start(op, &offset);
-    while (job_together_next(op, &offset, &inner))
+    op_multi_start(op, &offset);
+    while (op_multi_next(op, &offset, &inner))
         if (kv_op_hits_expired_key(kv, &inner, clock_ms))
             return true;
     return false;
 }
 
 /* As in Redis, a missing key is reported before an invalid time. */
-void job_get_expire(struct kv *kv, const struct job *job)
+void op_get_expire(struct kv *kv, const struct op_context *ctx)
 {
     struct found found;
     uint64_t expires_ms;
 
-    if (!job_find_first(kv, job, &found)) {
-        job_tell(job, KV_ANSWER_NULL);
+    if (!op_find_first(kv, ctx, &found)) {
+        op_reply_plain(ctx, KV_REPLY_NULL);
         return;
     }
-    if (!job_expires_later(kv, job, &expires_ms))
+    if (!op_expires_later(kv, ctx, &expires_ms))
         return;
-    job_tell_value(job, &found.item);
+    op_reply_value(ctx, &found.item);
     if (expires_ms != 0 || found.item.expires_ms != 0)
         change_expiry(kv, &found, expires_ms);
 }
@@ -184,19 +184,19 @@ static int64_t in_seconds(int64_t ms)
     return ms / 1000 + (ms % 1000 >= 500);
 }
 
-void job_expiry(const struct kv *kv, const struct job *job)
+void op_expiry(const struct kv *kv, const struct op_context *ctx)
 {
     struct found found;
 
-    if (!job_find_first(kv, job, &found)) {
-        job_tell_number(job, -2);
+    if (!op_find_first(kv, ctx, &found)) {
+        op_reply_number(ctx, -2);
         return;
     }
     if (found.item.expires_ms == 0) {
-        job_tell_number(job, -1);
+        op_reply_number(ctx, -1);
         return;
     }
-    int64_t ms = job_has(job, KV_AT_UNIX) ? unix_ms_of(kv, found.item.expires_ms)
-                                          : job_left_ms(job, found.item.expires_ms);
-    job_tell_number(job, job_has(job, KV_IN_SECONDS) ? in_seconds(ms) : ms);
+    int64_t ms = op_has(ctx, KV_AT_UNIX) ? unix_ms_of(kv, found.item.expires_ms)
+                                         : op_left_ms(ctx, found.item.expires_ms);
+    op_reply_number(ctx, op_has(ctx, KV_IN_SECONDS) ? in_seconds(ms) : ms);
 }

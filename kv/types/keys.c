@@ -4,13 +4,13 @@
 
 /* Whether the entry has the work left to give this value another key. If
  * not, answers with an error. */
-static bool may_copy(const struct kv *kv, const struct job *job, const struct kv_item *item)
+static bool may_copy(const struct kv *kv, const struct op_context *ctx, const struct kv_item *item)
 {
     const struct collection_value value = kv_collection_of(item);
     const struct collection_sums sums = collection_sums(&value);
-    const uint64_t work = job->op->opcode == KV_OP_COPY ? work_to_walk(sums.count, sums.bytes) : 0;
+    const uint64_t work = ctx->op->opcode == KV_OP_COPY ? work_to_walk(sums.count, sums.bytes) : 0;
 
-    return work_take(kv, job, work + (uint64_t)item->value_size * WORK_BYTE);
+    return work_take(kv, ctx, work + (uint64_t)item->value_size * WORK_BYTE);
 }
 
 /* Gives the key `to` the value and expiry of `from`. */
@@ -18,91 +18,91 @@ static void copy_key(struct kv *kv, const struct found *from, const struct kv_ar
 {
     struct place place = kv_find_place(kv, to->bytes, to->size);
 
-    job_write_copy(kv, &place, &from->item, from->item.expires_ms);
+    op_write_copy(kv, &place, &from->item, from->item.expires_ms);
 }
 
-void job_rename(struct kv *kv, const struct job *job)
+void op_rename(struct kv *kv, const struct op_context *ctx)
 {
     struct kv_argument arguments[2]; /* key, new key */
     struct found old, new;
 
-    job_arguments(job, arguments, 2);
-    if (!job_find(kv, &arguments[0], &old)) {
-        job_tell_error(job, KV_NO_KEY);
+    op_arguments(ctx, arguments, 2);
+    if (!op_find(kv, &arguments[0], &old)) {
+        op_reply_error(ctx, KV_NO_KEY);
         return;
     }
-    if (job_has(job, KV_IF_ABSENT) && job_find(kv, &arguments[1], &new)) {
-        job_tell_number(job, 0);
+    if (op_has(ctx, KV_IF_ABSENT) && op_find(kv, &arguments[1], &new)) {
+        op_reply_number(ctx, 0);
         return;
     }
-    if (!job_is_same(&arguments[0], &arguments[1])) {
-        if (!may_copy(kv, job, &old.item))
+    if (!op_is_same(&arguments[0], &arguments[1])) {
+        if (!may_copy(kv, ctx, &old.item))
             return;
         copy_key(kv, &old, &arguments[1]);
-        (void)job_find(kv, &arguments[0], &old); /* the write may have moved the item */
-        job_remove(kv, &old.place);
+        (void)op_find(kv, &arguments[0], &old); /* the write may have moved the item */
+        op_remove(kv, &old.place);
     }
-    if (job_has(job, KV_IF_ABSENT))
-        job_tell_number(job, 1);
+    if (op_has(ctx, KV_IF_ABSENT))
+        op_reply_number(ctx, 1);
     else
-        job_tell(job, KV_ANSWER_OK);
+        op_reply_plain(ctx, KV_REPLY_OK);
 }
 
-void job_copy(struct kv *kv, const struct job *job)
+void op_copy(struct kv *kv, const struct op_context *ctx)
 {
-    struct kv *to = kv_database_of(kv, job_database(job->op, 1));
+    struct kv *to = kv_database_of(kv, op_key_database(ctx->op, 1));
     struct kv_argument arguments[2]; /* key, new key */
     struct found old, new;
 
-    job_arguments(job, arguments, 2);
-    bool is_possible = job_find(kv, &arguments[0], &old) &&
-                       !(job_has(job, KV_IF_ABSENT) && job_find(to, &arguments[1], &new));
-    if (is_possible && !may_copy(kv, job, &old.item))
+    op_arguments(ctx, arguments, 2);
+    bool is_possible = op_find(kv, &arguments[0], &old) &&
+                       !(op_has(ctx, KV_IF_ABSENT) && op_find(to, &arguments[1], &new));
+    if (is_possible && !may_copy(kv, ctx, &old.item))
         return;
     if (is_possible) {
         kv->store->copied_bytes += kv_pages_size(kv, &old.item);
         copy_key(to, &old, &arguments[1]);
     }
-    job_tell_number(job, is_possible);
+    op_reply_number(ctx, is_possible);
 }
 
-void job_move(struct kv *kv, const struct job *job)
+void op_move(struct kv *kv, const struct op_context *ctx)
 {
-    struct kv *to = kv_database_of(kv, job_database(job->op, 1));
+    struct kv *to = kv_database_of(kv, op_key_database(ctx->op, 1));
     struct kv_argument arguments[2]; /* key, new key */
     struct found old, new;
 
-    job_arguments(job, arguments, 2);
-    bool is_possible = job_find(kv, &arguments[0], &old) && !job_find(to, &arguments[1], &new);
-    if (is_possible && !may_copy(kv, job, &old.item))
+    op_arguments(ctx, arguments, 2);
+    bool is_possible = op_find(kv, &arguments[0], &old) && !op_find(to, &arguments[1], &new);
+    if (is_possible && !may_copy(kv, ctx, &old.item))
         return;
     if (is_possible) {
         copy_key(to, &old, &arguments[1]);
-        (void)job_find(kv, &arguments[0], &old); /* the items may have moved */
-        job_remove(kv, &old.place);
+        (void)op_find(kv, &arguments[0], &old); /* the items may have moved */
+        op_remove(kv, &old.place);
     }
-    job_tell_number(job, is_possible);
+    op_reply_number(ctx, is_possible);
 }
 
-void job_keys(const struct kv *kv, const struct job *job)
+void op_keys(const struct kv *kv, const struct op_context *ctx)
 {
-    job_tell_number(job, (int64_t)kv->keys);
+    op_reply_number(ctx, (int64_t)kv->keys);
 }
 
 /* Approximate: slabs round sizes up, and other structures have spare room. */
 #define ITEM_BYTES 24
 #define EXPIRY_BYTES 18
 
-void job_memory(const struct kv *kv, const struct job *job)
+void op_memory(const struct kv *kv, const struct op_context *ctx)
 {
     struct found found;
 
-    if (!job_find_first(kv, job, &found)) {
-        job_tell(job, KV_ANSWER_NULL);
+    if (!op_find_first(kv, ctx, &found)) {
+        op_reply_plain(ctx, KV_REPLY_NULL);
         return;
     }
     uint64_t size = (uint64_t)found.item.key_size + found.item.value_size + ITEM_BYTES;
     if (found.item.expires_ms != 0)
         size += EXPIRY_BYTES;
-    job_tell_number(job, (int64_t)(size + kv_pages_size(kv, &found.item)));
+    op_reply_number(ctx, (int64_t)(size + kv_pages_size(kv, &found.item)));
 }

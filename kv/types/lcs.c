@@ -88,7 +88,7 @@ static bool next_match(const struct common *common, uint32_t *i, uint32_t *j, st
     return match->size > 0;
 }
 
-static void tell_sequence(const struct job *job, const struct common *common)
+static void tell_sequence(const struct op_context *ctx, const struct common *common)
 {
     uint8_t bytes[SHORTER_MAX];
     uint32_t i = common->a_size, j = common->b_size, at = common->length;
@@ -98,56 +98,56 @@ static void tell_sequence(const struct job *job, const struct common *common)
         at -= match.size;
         memcpy(bytes + at, common->a + match.a, match.size);
     }
-    job_tell_bytes(job, bytes, common->length);
+    op_reply_bytes(ctx, bytes, common->length);
 }
 
-static void tell_part(const struct job *job, uint32_t from, uint32_t size)
+static void tell_part(const struct op_context *ctx, uint32_t from, uint32_t size)
 {
-    job_tell_array(job, 2);
-    job_tell_number(job, from);
-    job_tell_number(job, from + size - 1);
+    op_reply_array(ctx, 2);
+    op_reply_number(ctx, from);
+    op_reply_number(ctx, from + size - 1);
 }
 
 /* An array starts with its length, so the matches are walked twice: once to count them, once to
  * send them. */
-static void tell_matches(const struct job *job, const struct common *common)
+static void tell_matches(const struct op_context *ctx, const struct common *common)
 {
-    const int64_t least = job->op->numbers[0];
-    const bool with_sizes = job->op->numbers[1] == KV_COMMON_MATCHES_AND_SIZES;
+    const int64_t least = ctx->op->numbers[0];
+    const bool with_sizes = ctx->op->numbers[1] == KV_COMMON_MATCHES_AND_SIZES;
     uint32_t i = common->a_size, j = common->b_size, count = 0;
     struct match match;
 
     while (next_match(common, &i, &j, &match))
         count += match.size >= least;
-    job_tell_answer(job, &(struct kv_answer){ .type = KV_ANSWER_MAP, .number = 2 });
-    job_tell_bytes(job, (const uint8_t *)"matches", 7);
-    job_tell_array(job, count);
+    op_reply(ctx, &(struct kv_reply){ .type = KV_REPLY_MAP, .number = 2 });
+    op_reply_bytes(ctx, (const uint8_t *)"matches", 7);
+    op_reply_array(ctx, count);
     i = common->a_size;
     j = common->b_size;
     while (next_match(common, &i, &j, &match)) {
         if (match.size < least)
             continue;
-        job_tell_array(job, 2 + with_sizes);
-        tell_part(job, match.a, match.size);
-        tell_part(job, match.b, match.size);
+        op_reply_array(ctx, 2 + with_sizes);
+        tell_part(ctx, match.a, match.size);
+        tell_part(ctx, match.b, match.size);
         if (with_sizes)
-            job_tell_number(job, match.size);
+            op_reply_number(ctx, match.size);
     }
-    job_tell_bytes(job, (const uint8_t *)"len", 3);
-    job_tell_number(job, common->length);
+    op_reply_bytes(ctx, (const uint8_t *)"len", 3);
+    op_reply_number(ctx, common->length);
 }
 
-void job_common(const struct kv *kv, const struct job *job)
+void op_common(const struct kv *kv, const struct op_context *ctx)
 {
     struct kv_argument keys[2];
     struct found a, b;
     struct common common;
 
-    job_arguments(job, keys, 2);
-    (void)job_find(kv, &keys[0], &a);
-    (void)job_find(kv, &keys[1], &b);
+    op_arguments(ctx, keys, 2);
+    (void)op_find(kv, &keys[0], &a);
+    (void)op_find(kv, &keys[1], &b);
     if ((a.item.value_size + UINT64_C(1)) * (b.item.value_size + UINT64_C(1)) > CELLS_MAX) {
-        job_tell_error(job, KV_TOO_LONG);
+        op_reply_error(ctx, KV_TOO_LONG);
         return;
     }
     common.a = a.item.value;
@@ -156,11 +156,11 @@ void job_common(const struct kv *kv, const struct job *job)
     common.b_size = b.item.value_size;
     compare(&common);
     kv_step(kv, (size_t)WORK_BYTE * common.a_size * common.b_size);
-    work_count(kv, job, (uint64_t)WORK_BYTE * common.a_size * common.b_size);
-    if (job->op->numbers[1] == KV_COMMON_BYTES)
-        tell_sequence(job, &common);
-    else if (job->op->numbers[1] == KV_COMMON_SIZE)
-        job_tell_number(job, common.length);
+    work_count(kv, ctx, (uint64_t)WORK_BYTE * common.a_size * common.b_size);
+    if (ctx->op->numbers[1] == KV_COMMON_BYTES)
+        tell_sequence(ctx, &common);
+    else if (ctx->op->numbers[1] == KV_COMMON_SIZE)
+        op_reply_number(ctx, common.length);
     else
-        tell_matches(job, &common);
+        tell_matches(ctx, &common);
 }

@@ -4,7 +4,7 @@
 #include "kv/op/context.h"
 #include "kv/op/work.h"
 
-struct range job_places(const struct kv_op *op, uint32_t count)
+struct range op_index_range(const struct kv_op *op, uint32_t count)
 {
     int64_t from = op->numbers[0], to = op->numbers[1];
 
@@ -18,25 +18,25 @@ struct range job_places(const struct kv_op *op, uint32_t count)
 }
 
 /* The place that the call's first number means. Returns false if the list has no such place. */
-static bool find_place(const struct job *job, uint32_t count, uint32_t *place)
+static bool find_place(const struct op_context *ctx, uint32_t count, uint32_t *place)
 {
-    int64_t index = job->op->numbers[0];
+    int64_t index = ctx->op->numbers[0];
 
     index = index < 0 ? index + count : index;
     *place = (uint32_t)index;
     return index >= 0 && index < count;
 }
 
-static void tell(const struct job *job, const struct kv_argument *element)
+static void tell(const struct op_context *ctx, const struct kv_argument *element)
 {
-    job_tell_bytes(job, element->bytes, element->size);
+    op_reply_bytes(ctx, element->bytes, element->size);
 }
 
 static void insert(struct kv *kv, struct opened *list, uint32_t place,
                    const struct kv_argument *element)
 {
     kv_note_size(kv->store, string_packed_size(element->size));
-    job_begin_change(kv, list);
+    op_begin_change(kv, list);
     collection_insert(&list->elements, place, element);
 }
 
@@ -44,38 +44,38 @@ static void cut(struct kv *kv, struct opened *list, uint32_t from, uint32_t coun
 {
     if (count == 0)
         return;
-    job_begin_change(kv, list);
+    op_begin_change(kv, list);
     collection_cut(&list->elements, from, count);
 }
 
 /* -- At the ends ------------------------------------------------------------------------------- */
 
-void job_push(struct kv *kv, const struct job *job)
+void op_push(struct kv *kv, const struct op_context *ctx)
 {
     struct kv_argument element;
     struct opened list;
     size_t at = 0;
 
-    if (job_has_too_long(job))
+    if (op_has_too_long(ctx))
         return;
-    job_open(kv, job, &list);
-    if (!job_expires_new(kv, job, &list))
+    op_open(kv, ctx, &list);
+    if (!op_expires_new(kv, ctx, &list))
         return;
     uint32_t count = collection_count(&list.elements);
-    const bool is_wanted = count > 0 || !job_has(job, KV_IF_PRESENT);
-    (void)kv_op_next(job->op, &at, &element); /* the key */
-    while (is_wanted && kv_op_next(job->op, &at, &element)) {
-        insert(kv, &list, job_has(job, KV_AT_RIGHT) ? count : 0, &element);
+    const bool is_wanted = count > 0 || !op_has(ctx, KV_IF_PRESENT);
+    (void)kv_op_next(ctx->op, &at, &element); /* the key */
+    while (is_wanted && kv_op_next(ctx->op, &at, &element)) {
+        insert(kv, &list, op_has(ctx, KV_AT_RIGHT) ? count : 0, &element);
         count++;
     }
-    job_end_change(kv, &list);
-    job_tell_number(job, count);
+    op_end_change(kv, &list);
+    op_reply_number(ctx, count);
 }
 
 /* Tells `wanted` elements from one end on, and removes them. */
-static void pop(struct kv *kv, const struct job *job, struct opened *list, int64_t wanted)
+static void pop(struct kv *kv, const struct op_context *ctx, struct opened *list, int64_t wanted)
 {
-    const bool is_right = job_has(job, KV_AT_RIGHT);
+    const bool is_right = op_has(ctx, KV_AT_RIGHT);
     const uint32_t count = collection_count(&list->elements);
     const uint32_t popped = wanted < count ? (uint32_t)wanted : count;
     const uint32_t from = is_right ? count - popped : 0;
@@ -84,149 +84,149 @@ static void pop(struct kv *kv, const struct job *job, struct opened *list, int64
 
     collection_walk(&walk, &list->elements, from, popped, is_right);
     while (collection_next(&walk, &element))
-        tell(job, &element.name);
+        tell(ctx, &element.name);
     cut(kv, list, from, popped);
-    job_end_change(kv, list);
+    op_end_change(kv, list);
 }
 
-void job_pop(struct kv *kv, const struct job *job)
+void op_pop(struct kv *kv, const struct op_context *ctx)
 {
-    const int64_t wanted = job_wanted(job->op);
+    const int64_t wanted = op_count_given(ctx->op);
     struct opened list;
 
-    job_open(kv, job, &list);
+    op_open(kv, ctx, &list);
     const uint32_t count = collection_count(&list.elements);
     if (count == 0)
-        job_tell(job, job_has(job, KV_TO_GIVEN) ? KV_ANSWER_NULL_ARRAY : KV_ANSWER_NULL);
-    else if (job_has(job, KV_TO_GIVEN))
-        job_tell_array(job, wanted < count ? (uint32_t)wanted : count);
-    pop(kv, job, &list, wanted);
+        op_reply_plain(ctx, op_has(ctx, KV_TO_GIVEN) ? KV_REPLY_NULL_ARRAY : KV_REPLY_NULL);
+    else if (op_has(ctx, KV_TO_GIVEN))
+        op_reply_array(ctx, wanted < count ? (uint32_t)wanted : count);
+    pop(kv, ctx, &list, wanted);
 }
 
 /* From the first of the lists that has elements. */
-void job_pop_any(struct kv *kv, const struct job *job)
+void op_pop_any(struct kv *kv, const struct op_context *ctx)
 {
-    const int64_t wanted = job_wanted(job->op);
+    const int64_t wanted = op_count_given(ctx->op);
     struct kv_argument key;
     struct opened list;
     size_t at = 0;
 
-    while (kv_op_next(job->op, &at, &key)) {
-        job_open_key(kv, job, &key, &list);
+    while (kv_op_next(ctx->op, &at, &key)) {
+        op_open_key(kv, ctx, &key, &list);
         const uint32_t count = collection_count(&list.elements);
         if (count == 0)
             continue;
-        job_tell_array(job, 2);
-        tell(job, &key);
-        if (job_has(job, KV_TO_GIVEN))
-            job_tell_array(job, wanted < count ? (uint32_t)wanted : count);
-        pop(kv, job, &list, wanted);
+        op_reply_array(ctx, 2);
+        tell(ctx, &key);
+        if (op_has(ctx, KV_TO_GIVEN))
+            op_reply_array(ctx, wanted < count ? (uint32_t)wanted : count);
+        pop(kv, ctx, &list, wanted);
         return;
     }
-    job_tell(job, KV_ANSWER_NULL_ARRAY);
+    op_reply_plain(ctx, KV_REPLY_NULL_ARRAY);
 }
 
 /* The element is copied, since other bytes move when it is removed. A list that gives it to itself
  * does not become empty in between. */
-void job_move_element(struct kv *kv, const struct job *job)
+void op_move_element(struct kv *kv, const struct op_context *ctx)
 {
     struct kv_argument keys[2];
     struct element element;
     struct opened list;
 
-    job_arguments(job, keys, 2);
-    job_open(kv, job, &list);
+    op_arguments(ctx, keys, 2);
+    op_open(kv, ctx, &list);
     uint32_t count = collection_count(&list.elements);
     if (count == 0) {
-        job_tell(job, KV_ANSWER_NULL);
+        op_reply_plain(ctx, KV_REPLY_NULL);
         return;
     }
-    const uint32_t from = job_has(job, KV_AT_RIGHT) ? count - 1 : 0;
+    const uint32_t from = op_has(ctx, KV_AT_RIGHT) ? count - 1 : 0;
     collection_at(&list.elements, from, &element);
     const uint32_t size = element.name.size;
-    if (!work_take(kv, job, (uint64_t)size * WORK_BYTE))
+    if (!work_take(kv, ctx, (uint64_t)size * WORK_BYTE))
         return;
-    tell(job, &element.name);
-    uint8_t *bytes = job_scratch(kv, size + 1);
+    tell(ctx, &element.name);
+    uint8_t *bytes = op_scratch(kv, size + 1);
     memcpy(bytes, element.name.bytes, size);
     cut(kv, &list, from, 1);
     count--;
-    if (!job_is_same(&keys[0], &keys[1])) {
-        job_end_change(kv, &list);
-        job_open_key(kv, job, &keys[1], &list);
+    if (!op_is_same(&keys[0], &keys[1])) {
+        op_end_change(kv, &list);
+        op_open_key(kv, ctx, &keys[1], &list);
         count = collection_count(&list.elements);
     }
     const struct kv_argument moved = { bytes, size };
-    insert(kv, &list, job_has(job, KV_TO_RIGHT) ? count : 0, &moved);
-    job_end_change(kv, &list);
-    job_scratch_release(kv, bytes, size + 1);
+    insert(kv, &list, op_has(ctx, KV_TO_RIGHT) ? count : 0, &moved);
+    op_end_change(kv, &list);
+    op_scratch_release(kv, bytes, size + 1);
 }
 
 /* -- By place ---------------------------------------------------------------------------------- */
 
-void job_set_element(struct kv *kv, const struct job *job)
+void op_set_element(struct kv *kv, const struct op_context *ctx)
 {
     struct kv_argument arguments[2]; /* key, element */
     struct opened list;
     uint32_t place;
 
-    job_arguments(job, arguments, 2);
-    if (job_is_too_long(job, arguments[1].size))
+    op_arguments(ctx, arguments, 2);
+    if (op_is_too_long(ctx, arguments[1].size))
         return;
-    job_open(kv, job, &list);
+    op_open(kv, ctx, &list);
     const uint32_t count = collection_count(&list.elements);
-    if (count == 0 || !find_place(job, count, &place)) {
-        job_tell_error(job, count == 0 ? KV_NO_KEY : KV_BAD_INDEX);
+    if (count == 0 || !find_place(ctx, count, &place)) {
+        op_reply_error(ctx, count == 0 ? KV_NO_KEY : KV_BAD_INDEX);
         return;
     }
     kv_note_size(kv->store, string_packed_size(arguments[1].size));
-    job_begin_change(kv, &list);
+    op_begin_change(kv, &list);
     collection_set(&list.elements, place, &arguments[1]);
-    job_end_change(kv, &list);
-    job_tell(job, KV_ANSWER_OK);
+    op_end_change(kv, &list);
+    op_reply_plain(ctx, KV_REPLY_OK);
 }
 
-void job_trim(struct kv *kv, const struct job *job)
+void op_trim(struct kv *kv, const struct op_context *ctx)
 {
     struct opened list;
 
-    job_open(kv, job, &list);
+    op_open(kv, ctx, &list);
     const uint32_t count = collection_count(&list.elements);
-    const struct range kept = job_places(job->op, count);
+    const struct range kept = op_index_range(ctx->op, count);
     const uint32_t end = (uint32_t)(kept.from + kept.size);
     cut(kv, &list, end, count - end);
     cut(kv, &list, 0, (uint32_t)kept.from);
-    job_end_change(kv, &list);
-    job_tell(job, KV_ANSWER_OK);
+    op_end_change(kv, &list);
+    op_reply_plain(ctx, KV_REPLY_OK);
 }
 
-void job_get_element(const struct kv *kv, const struct job *job)
+void op_get_element(const struct kv *kv, const struct op_context *ctx)
 {
     struct element element;
     struct opened list;
     uint32_t place;
 
-    job_open(kv, job, &list);
-    if (!find_place(job, collection_count(&list.elements), &place)) {
-        job_tell(job, KV_ANSWER_NULL);
+    op_open(kv, ctx, &list);
+    if (!find_place(ctx, collection_count(&list.elements), &place)) {
+        op_reply_plain(ctx, KV_REPLY_NULL);
         return;
     }
     collection_at(&list.elements, place, &element);
-    tell(job, &element.name);
+    tell(ctx, &element.name);
 }
 
-void job_get_elements(const struct kv *kv, const struct job *job)
+void op_get_elements(const struct kv *kv, const struct op_context *ctx)
 {
     struct element element;
     struct opened list;
     struct walk walk;
 
-    job_open(kv, job, &list);
-    const struct range range = job_places(job->op, collection_count(&list.elements));
-    job_tell_array(job, (uint32_t)range.size);
+    op_open(kv, ctx, &list);
+    const struct range range = op_index_range(ctx->op, collection_count(&list.elements));
+    op_reply_array(ctx, (uint32_t)range.size);
     collection_walk(&walk, &list.elements, (uint32_t)range.from, (uint32_t)range.size, false);
     while (collection_next(&walk, &element))
-        tell(job, &element.name);
+        tell(ctx, &element.name);
 }
 
 /* -- By value ---------------------------------------------------------------------------------- */
@@ -239,7 +239,7 @@ static uint32_t find_next(struct walk *walk, const struct kv_argument *wanted)
     struct element element;
 
     for (uint32_t place = walk->place; collection_next(walk, &element); place = walk->place)
-        if (job_is_same(&element.name, wanted))
+        if (op_is_same(&element.name, wanted))
             return place;
     return NO_PLACE;
 }
@@ -251,7 +251,7 @@ static uint64_t search_max(const struct kv_op *op)
 
     if (op->opcode != KV_OP_LPOS || op->count < 3)
         return UINT32_MAX;
-    job_arguments(&(struct job){ .op = op }, arguments, 3);
+    op_arguments(&(struct op_context){ .op = op }, arguments, 3);
     const uint64_t most = bytes_load(arguments[2].bytes, 8);
     return most > 0 && most < UINT32_MAX ? most : UINT32_MAX;
 }
@@ -269,7 +269,7 @@ static uint64_t matches_max(const struct kv_op *op)
         return 1;
     if (op->opcode == KV_OP_LREM)
         return op->numbers[0] == 0 ? UINT64_MAX : magnitude(op);
-    return job_wanted(op) == 0 ? UINT64_MAX : magnitude(op) - 1 + (uint64_t)job_wanted(op);
+    return op_count_given(op) == 0 ? UINT64_MAX : magnitude(op) - 1 + (uint64_t)op_count_given(op);
 }
 
 /* The elements that are equal to the call's second argument, as far as it searches. */
@@ -304,18 +304,18 @@ static uint64_t work_to_remove(const struct kv_op *op, uint64_t runs, uint64_t l
 }
 
 /* Stops when it has passed more than `length_max`. */
-static struct matches find_matches(const struct job *job, const struct collection *list,
+static struct matches find_matches(const struct op_context *ctx, const struct collection *list,
                                    uint64_t length_max)
 {
-    const bool is_backwards = job->op->numbers[0] < 0;
-    const uint64_t most = matches_max(job->op), seen_max = search_max(job->op);
+    const bool is_backwards = ctx->op->numbers[0] < 0;
+    const uint64_t most = matches_max(ctx->op), seen_max = search_max(ctx->op);
     const uint32_t count = collection_count(list);
     const uint32_t seen = seen_max < count ? (uint32_t)seen_max : count;
     struct kv_argument arguments[2]; /* key, element */
     struct element element;
     struct walk walk;
 
-    job_arguments(job, arguments, 2);
+    op_arguments(ctx, arguments, 2);
     struct matches found = { .wanted = arguments[1] };
     bool is_in_run = false;
     collection_walk(&walk, list, is_backwards ? count - seen : 0, seen, is_backwards);
@@ -323,7 +323,7 @@ static struct matches find_matches(const struct job *job, const struct collectio
          found.count < most && found.passed <= length_max && collection_next(&walk, &element);
          i++) {
         const uint32_t place = is_backwards ? count - 1 - i : i;
-        const bool is_equal = job_is_same(&element.name, &found.wanted);
+        const bool is_equal = op_is_same(&element.name, &found.wanted);
         found.passed += ELEMENT_LENGTH + element.name.size;
         found.runs += is_equal && !is_in_run;
         is_in_run = is_equal;
@@ -337,10 +337,10 @@ static struct matches find_matches(const struct job *job, const struct collectio
 }
 
 /* Whether nodes below level 5 refuse the change. */
-static bool is_too_long(const struct job *job, const struct collection *list,
+static bool is_too_long(const struct op_context *ctx, const struct collection *list,
                         const struct matches *found)
 {
-    if (job->op->opcode != KV_OP_LREM)
+    if (ctx->op->opcode != KV_OP_LREM)
         return found->passed > OLD_LENGTH_MAX;
     return found->passed + found->runs * CUT_LENGTH > OLD_LENGTH_MAX &&
            length_of(list) > OLD_LENGTH_MAX;
@@ -348,19 +348,19 @@ static bool is_too_long(const struct job *job, const struct collection *list,
 
 /* A search may end at the first element or at the last, so it is not refused beforehand. Returns false
  * if it has answered with an error. */
-static bool search(const struct kv *kv, const struct job *job, const struct collection *list,
+static bool search(const struct kv *kv, const struct op_context *ctx, const struct collection *list,
                    struct matches *found)
 {
-    const bool is_old = !kv->store->limits.is_level_5 && job->op->opcode != KV_OP_LPOS;
-    const uint64_t length_max = is_old ? OLD_LENGTH_MAX : work_left(kv, job) * LENGTH_A_WORK;
+    const bool is_old = !kv->store->limits.is_level_5 && ctx->op->opcode != KV_OP_LPOS;
+    const uint64_t length_max = is_old ? OLD_LENGTH_MAX : work_left(kv, ctx) * LENGTH_A_WORK;
 
-    *found = find_matches(job, list, length_max);
-    work_count(kv, job, found->passed / LENGTH_A_WORK);
-    if (is_old ? is_too_long(job, list, found) : found->passed > length_max) {
-        work_refuse(job, is_old ? KV_BOUND_OLD_SEARCH : KV_BOUND_WORK);
+    *found = find_matches(ctx, list, length_max);
+    work_count(kv, ctx, found->passed / LENGTH_A_WORK);
+    if (is_old ? is_too_long(ctx, list, found) : found->passed > length_max) {
+        work_refuse(ctx, is_old ? KV_BOUND_OLD_SEARCH : KV_BOUND_WORK);
         return false;
     }
-    return work_take(kv, job, work_to_remove(job->op, found->runs, length_of(list)));
+    return work_take(kv, ctx, work_to_remove(ctx->op, found->runs, length_of(list)));
 }
 
 /* Most searches end early, and those of a pipeline are to share entries. So a change is guessed to be as
@@ -370,7 +370,7 @@ uint64_t cost_search(const struct estimate *estimate)
     const struct kv_op *op = estimate->op;
     struct opened list;
 
-    job_open_key(estimate->kv, &(struct job){ .op = op }, &estimate->key, &list);
+    op_open_key(estimate->kv, &(struct op_context){ .op = op }, &estimate->key, &list);
     const uint64_t all = collection_count(&list.elements) + estimate->in_flight.grown;
     const uint64_t count = search_max(op) < all ? search_max(op) : all;
     const uint64_t some = work_times(count, collection_longest(&list.elements) + ELEMENT_LENGTH);
@@ -386,26 +386,26 @@ uint64_t cost_search(const struct estimate *estimate)
     return count;
 }
 
-void job_insert_element(struct kv *kv, const struct job *job)
+void op_insert_element(struct kv *kv, const struct op_context *ctx)
 {
     struct kv_argument arguments[3]; /* key, element to look for, new element */
     struct opened list;
 
-    job_arguments(job, arguments, 3);
-    if (job_is_too_long(job, arguments[2].size))
+    op_arguments(ctx, arguments, 3);
+    if (op_is_too_long(ctx, arguments[2].size))
         return;
-    job_open(kv, job, &list);
+    op_open(kv, ctx, &list);
     const uint32_t count = collection_count(&list.elements);
     struct matches found;
-    if (!search(kv, job, &list.elements, &found))
+    if (!search(kv, ctx, &list.elements, &found))
         return;
     if (found.count == 0) {
-        job_tell_number(job, count == 0 ? 0 : -1);
+        op_reply_number(ctx, count == 0 ? 0 : -1);
         return;
     }
-    insert(kv, &list, job_has(job, KV_AT_RIGHT) ? found.to : found.from, &arguments[2]);
-    job_end_change(kv, &list);
-    job_tell_number(job, (int64_t)count + 1);
+    insert(kv, &list, op_has(ctx, KV_AT_RIGHT) ? found.to : found.from, &arguments[2]);
+    op_end_change(kv, &list);
+    op_reply_number(ctx, (int64_t)count + 1);
 }
 
 /* How many of the next elements are equal to `wanted`. */
@@ -414,7 +414,7 @@ static uint32_t count_next(struct walk *walk, const struct kv_argument *wanted)
     struct element element;
     uint32_t count = 0;
 
-    while (collection_next(walk, &element) && job_is_same(&element.name, wanted))
+    while (collection_next(walk, &element) && op_is_same(&element.name, wanted))
         count++;
     return count;
 }
@@ -439,21 +439,21 @@ static void build_without(struct kv *kv, struct opened *list, const struct match
                           uint64_t size)
 {
     const uint32_t count = collection_count(&list->elements);
-    uint8_t *kept = job_scratch(kv, size), *end = kept;
+    uint8_t *kept = op_scratch(kv, size), *end = kept;
     struct builder builder;
     struct element element;
     struct walk walk;
 
-    job_begin_change(kv, list);
+    op_begin_change(kv, list);
     collection_walk(&walk, &list->elements, 0, count, false);
     for (uint32_t i = 0; collection_next(&walk, &element); i++)
-        if (i < found->from || i >= found->to || !job_is_same(&element.name, &found->wanted))
+        if (i < found->from || i >= found->to || !op_is_same(&element.name, &found->wanted))
             end += string_pack(&element.name, end);
     builder_start(&builder, kv->items.pages, &kv->memory, KV_TYPE_LIST, count - found->count);
     for (const uint8_t *next = kept; next < end; next += string_size(next))
         (void)builder_add(&builder, next);
     builder_release(&builder);
-    job_scratch_release(kv, kept, size);
+    op_scratch_release(kv, kept, size);
 
     const struct collection_value old = collection_value(&list->elements);
     collection_drop(kv->items.pages, &old);
@@ -461,13 +461,13 @@ static void build_without(struct kv *kv, struct opened *list, const struct match
 }
 
 /* The number says how many: 0: all; negative: from the end on. */
-void job_remove_equal(struct kv *kv, const struct job *job)
+void op_remove_equal(struct kv *kv, const struct op_context *ctx)
 {
     struct opened list;
 
-    job_open(kv, job, &list);
+    op_open(kv, ctx, &list);
     struct matches found;
-    if (!search(kv, job, &list.elements, &found))
+    if (!search(kv, ctx, &list.elements, &found))
         return;
     const uint64_t left = collection_bytes(&list.elements) -
                           (uint64_t)found.count * string_packed_size(found.wanted.size);
@@ -475,34 +475,34 @@ void job_remove_equal(struct kv *kv, const struct job *job)
         build_without(kv, &list, &found, left);
     else
         cut_runs(kv, &list, &found);
-    job_end_change(kv, &list);
-    job_tell_number(job, found.count);
+    op_end_change(kv, &list);
+    op_reply_number(ctx, found.count);
 }
 
 /* The call's numbers are the first match that is wanted, from the end on if it is negative, and how
  * many are, 0: all. An array starts with its length, so the matches are counted first. */
-void job_find_element(const struct kv *kv, const struct job *job)
+void op_find_element(const struct kv *kv, const struct op_context *ctx)
 {
-    const uint64_t skipped = magnitude(job->op) - 1;
+    const uint64_t skipped = magnitude(ctx->op) - 1;
     struct opened list;
     struct walk walk;
 
-    job_open(kv, job, &list);
+    op_open(kv, ctx, &list);
     struct matches found;
-    if (!search(kv, job, &list.elements, &found))
+    if (!search(kv, ctx, &list.elements, &found))
         return;
     const uint32_t told = found.count > skipped ? found.count - (uint32_t)skipped : 0;
-    if (!told_fits(kv->store, job, (uint64_t)told * TOLD_PIECE_BYTES))
+    if (!reply_fits(kv->store, ctx, (uint64_t)told * REPLY_ELEMENT_BYTES))
         return;
-    if (job_has(job, KV_TO_GIVEN))
-        job_tell_array(job, told);
+    if (op_has(ctx, KV_TO_GIVEN))
+        op_reply_array(ctx, told);
     else if (told == 0)
-        job_tell(job, KV_ANSWER_NULL);
+        op_reply_plain(ctx, KV_REPLY_NULL);
     collection_walk(&walk, &list.elements, found.from, found.to - found.from,
-                    job->op->numbers[0] < 0);
+                    ctx->op->numbers[0] < 0);
     for (uint32_t i = 0; told > 0 && i < found.count; i++) {
         const uint32_t place = find_next(&walk, &found.wanted);
         if (i >= skipped)
-            job_tell_number(job, place);
+            op_reply_number(ctx, place);
     }
 }

@@ -75,7 +75,7 @@ static bool step(struct key_walk *walk, table_visit *visit, void *context)
 
 /* -- SCAN and FIND ----------------------------------------------------------------------------- */
 
-bool job_may_show(const struct kv_op *op, const uint8_t *key, uint32_t key_size, uint64_t *steps)
+bool op_may_show(const struct kv_op *op, const uint8_t *key, uint32_t key_size, uint64_t *steps)
 {
     struct kv_argument pattern;
     size_t offset = 0;
@@ -99,14 +99,15 @@ static uint64_t work_to_search(uint64_t keys, uint64_t steps)
     return keys * (WORK_LOOK / 2) + steps * WORK_BYTE;
 }
 
-void job_count_search(const struct kv *kv, const struct job *job, uint64_t visited, uint64_t steps)
+void op_count_search(const struct kv *kv, const struct op_context *ctx, uint64_t visited,
+                     uint64_t steps)
 {
     kv_step(kv, 2 * steps);
-    work_count(kv, job, work_to_search(visited, steps));
+    work_count(kv, ctx, work_to_search(visited, steps));
 }
 
 struct search {
-    const struct job *job;
+    const struct op_context *ctx;
     const struct kv *kv;
     struct glob glob;
     bool has_pattern;
@@ -116,15 +117,15 @@ struct search {
 
 static bool matches(struct search *search, const struct kv_item *item)
 {
-    const struct kv_op *op = search->job->op;
+    const struct kv_op *op = search->ctx->op;
     const uint64_t steps = search->glob.steps;
 
     if ((item->expires_ms != 0 && item->expires_ms <= search->kv->store->clock_ms) ||
-        !job_scans_type(op, item->type))
+        !op_scans_type(op, item->type))
         return false;
     const bool is_match =
         (!search->has_pattern || glob_matches(&search->glob, item->key, item->key_size)) &&
-        job_may_show(op, item->key, item->key_size, &search->glob.steps);
+        op_may_show(op, item->key, item->key_size, &search->glob.steps);
     kv_step(search->kv, item->key_size + steps - search->glob.steps);
     return is_match;
 }
@@ -148,47 +149,48 @@ static void tell_match(void *context, uint32_t handle)
 
     if (search->told == search->matched || !matches(search, &item))
         return;
-    job_tell_bytes(search->job, item.key, item.key_size);
+    op_reply_bytes(search->ctx, item.key, item.key_size);
     search->told++;
 }
 
 static void tell_matches(struct search *search, struct key_walk from)
 {
     search->glob.steps = UINT64_MAX; /* they were enough the first time */
-    job_tell_array(search->job, (uint32_t)search->matched);
+    op_reply_array(search->ctx, (uint32_t)search->matched);
     while (search->told < search->matched)
         (void)step(&from, tell_match, search);
 }
 
-static void start(struct search *search, const struct kv *kv, const struct job *job, uint64_t steps)
+static void start(struct search *search, const struct kv *kv, const struct op_context *ctx,
+                  uint64_t steps)
 {
     struct kv_argument pattern = { 0 };
     size_t offset = 0;
 
-    *search = (struct search){ .job = job, .kv = kv };
-    search->has_pattern = kv_op_next(job->op, &offset, &pattern);
+    *search = (struct search){ .ctx = ctx, .kv = kv };
+    search->has_pattern = kv_op_next(ctx->op, &offset, &pattern);
     search->glob = (struct glob){ pattern.bytes, pattern.size, steps };
 }
 
-void job_tell_cursor(const struct job *job, uint64_t cursor)
+void op_reply_cursor(const struct op_context *ctx, uint64_t cursor)
 {
-    uint8_t text[JOB_NUMBER_SIZE];
-    uint32_t from = job_print_number(text, (int64_t)cursor);
-    job_tell_bytes(job, text + from, JOB_NUMBER_SIZE - from);
+    uint8_t text[OP_NUMBER_SIZE];
+    uint32_t from = op_print_number(text, (int64_t)cursor);
+    op_reply_bytes(ctx, text + from, OP_NUMBER_SIZE - from);
 }
 
 /* If the pattern runs out of steps in a bucket, the scan stops before it, and the next call begins
  * there with new steps. */
-void job_scan(const struct kv *kv, const struct job *job)
+void op_scan(const struct kv *kv, const struct op_context *ctx)
 {
-    int64_t wanted = job->op->numbers[1] < SCAN_KEYS_MAX ? job->op->numbers[1] : SCAN_KEYS_MAX;
-    struct key_walk from = walk_from(kv, (uint64_t)job->op->numbers[0]);
+    int64_t wanted = ctx->op->numbers[1] < SCAN_KEYS_MAX ? ctx->op->numbers[1] : SCAN_KEYS_MAX;
+    struct key_walk from = walk_from(kv, (uint64_t)ctx->op->numbers[0]);
     struct search search;
 
-    start(&search, kv, job, SCAN_STEPS_MAX);
+    start(&search, kv, ctx, SCAN_STEPS_MAX);
     (void)skip_empty(&from);
     struct key_walk to = from;
-    if (job_has(job, KV_NO_STRINGS))
+    if (op_has(ctx, KV_NO_STRINGS))
         to.slot = KV_SLOTS;
     for (int buckets = 0; buckets < SCAN_BUCKETS_MAX && skip_empty(&to); buckets++) {
         const struct key_walk before = to;
@@ -203,40 +205,40 @@ void job_scan(const struct kv *kv, const struct job *job)
             break;
     }
     (void)skip_empty(&to);
-    job_count_search(kv, job, search.visited, SCAN_STEPS_MAX - search.glob.steps);
+    op_count_search(kv, ctx, search.visited, SCAN_STEPS_MAX - search.glob.steps);
     if (search.glob.steps == 0 && cursor_of(&to) == cursor_of(&from)) {
-        job_tell_error(job, KV_TOO_MANY);
+        op_reply_error(ctx, KV_TOO_MANY);
         return;
     }
-    job_tell_array(job, 2);
-    job_tell_cursor(job, cursor_of(&to));
+    op_reply_array(ctx, 2);
+    op_reply_cursor(ctx, cursor_of(&to));
     tell_matches(&search, from);
 }
 
 /* The pattern gets new steps for each bucket, which has about one key. */
-void job_find_keys(const struct kv *kv, const struct job *job)
+void op_find_keys(const struct kv *kv, const struct op_context *ctx)
 {
     const struct key_walk from = walk_from(kv, 0);
     struct key_walk to = from;
     struct search search;
     uint64_t steps = 0;
 
-    start(&search, kv, job, FIND_STEPS_MAX);
-    if (!work_take(kv, job, work_to_search(kv->keys, KV_SLOTS)))
+    start(&search, kv, ctx, FIND_STEPS_MAX);
+    if (!work_take(kv, ctx, work_to_search(kv->keys, KV_SLOTS)))
         return;
-    const uint64_t steps_max = work_left(kv, job) / WORK_BYTE;
+    const uint64_t steps_max = work_left(kv, ctx) / WORK_BYTE;
     while (search.glob.steps > 0 && steps <= steps_max) {
         search.glob.steps = FIND_STEPS_MAX;
         if (!step(&to, count_match, &search))
             break;
         steps += FIND_STEPS_MAX - search.glob.steps;
     }
-    work_count(kv, job, work_to_search(0, steps));
+    work_count(kv, ctx, work_to_search(0, steps));
     if (search.glob.steps == 0)
-        job_tell_error(job, KV_TOO_MANY);
+        op_reply_error(ctx, KV_TOO_MANY);
     else if (steps > steps_max)
-        work_refuse(job, KV_BOUND_WORK);
-    else if (told_fits(kv->store, job, search.bytes + search.matched * TOLD_PIECE_BYTES))
+        work_refuse(ctx, KV_BOUND_WORK);
+    else if (reply_fits(kv->store, ctx, search.bytes + search.matched * REPLY_ELEMENT_BYTES))
         tell_matches(&search, from);
 }
 
@@ -259,7 +261,7 @@ static void choose(void *context, uint32_t handle)
     struct choice *choice = (struct choice *)context;
     const struct kv_item item = kv_item_at(choice->kv, handle);
     uint64_t hash = item_key_hash(&choice->kv->items, handle);
-    uint64_t point = table_point(hash), rank = job_mix(hash ^ choice->random);
+    uint64_t point = table_point(hash), rank = op_mix(hash ^ choice->random);
 
     if (point < choice->from || point > choice->last ||
         (item.expires_ms != 0 && item.expires_ms <= choice->kv->store->clock_ms))
@@ -288,7 +290,7 @@ static uint32_t choose_item(const struct kv *kv, uint64_t random)
 
     while (kv->slots[slot].table.keys >> bits > CHOICE_KEYS)
         bits++;
-    struct choice choice = { .kv = kv, .random = job_mix(random), .last = UINT64_MAX >> bits };
+    struct choice choice = { .kv = kv, .random = op_mix(random), .last = UINT64_MAX >> bits };
     if (bits > 0)
         choice.from = choice.random >> (64 - bits) << (64 - bits);
     choice.last |= choice.from;
@@ -299,21 +301,21 @@ static uint32_t choose_item(const struct kv *kv, uint64_t random)
     return choice.item;
 }
 
-void job_random(const struct kv *kv, const struct job *job)
+void op_random(const struct kv *kv, const struct op_context *ctx)
 {
-    uint64_t random = job_mix((uint64_t)job->op->numbers[0]);
+    uint64_t random = op_mix((uint64_t)ctx->op->numbers[0]);
     uint32_t item = ITEM_NONE;
 
     for (int i = 0; i < CHOICE_TRIES && item == ITEM_NONE && kv->keys > 0; i++) {
         item = choose_item(kv, random);
         kv_step(kv, KV_SLOTS);
-        work_count(kv, job, KV_SLOTS);
-        random = job_mix(random + UINT64_C(0x9e3779b97f4a7c15));
+        work_count(kv, ctx, KV_SLOTS);
+        random = op_mix(random + UINT64_C(0x9e3779b97f4a7c15));
     }
     if (item == ITEM_NONE) {
-        job_tell(job, KV_ANSWER_NULL);
+        op_reply_plain(ctx, KV_REPLY_NULL);
         return;
     }
     const struct kv_item found = kv_item_at(kv, item);
-    job_tell_bytes(job, found.key, found.key_size);
+    op_reply_bytes(ctx, found.key, found.key_size);
 }

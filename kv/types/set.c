@@ -3,26 +3,26 @@
 #include "kv/op/context.h"
 #include "kv/op/work.h"
 
-void job_move_member(struct kv *kv, const struct job *job)
+void op_move_member(struct kv *kv, const struct op_context *ctx)
 {
     struct kv_argument arguments[3]; /* from, to, member */
     struct element member;
     struct opened set;
 
-    job_arguments(job, arguments, 3);
-    job_open(kv, job, &set);
+    op_arguments(ctx, arguments, 3);
+    op_open(kv, ctx, &set);
     bool exists = collection_get(&set.elements, &arguments[2], &member);
-    if (exists && !job_is_same(&arguments[0], &arguments[1])) {
-        job_begin_change(kv, &set);
+    if (exists && !op_is_same(&arguments[0], &arguments[1])) {
+        op_begin_change(kv, &set);
         (void)collection_remove(&set.elements, &arguments[2]);
-        job_end_change(kv, &set);
-        job_open_key(kv, job, &arguments[1], &set);
+        op_end_change(kv, &set);
+        op_open_key(kv, ctx, &arguments[1], &set);
         if (!collection_get(&set.elements, &arguments[2], &member)) {
-            (void)job_put(kv, &set, &(struct element){ .name = arguments[2] });
-            job_end_change(kv, &set);
+            (void)op_put(kv, &set, &(struct element){ .name = arguments[2] });
+            op_end_change(kv, &set);
         }
     }
-    job_tell_number(job, exists);
+    op_reply_number(ctx, exists);
 }
 
 /* -- Combining --------------------------------------------------------------------------------- */
@@ -32,7 +32,7 @@ struct source {
     struct collection_value value;
     double weight;
 };
-_Static_assert(sizeof(struct source) <= JOB_SOURCE_BYTES, "kv/op/cost.c counts that");
+_Static_assert(sizeof(struct source) <= OP_SOURCE_BYTES, "kv/op/cost.c counts that");
 
 struct sources {
     struct pages *pages;
@@ -46,27 +46,27 @@ struct sources {
 
 /* Opens the sets that the call's arguments from `first` on name: `group` arguments each, the second
  * of which is a weight. */
-static void open_sources(const struct kv *kv, const struct job *job, uint32_t first, uint32_t group,
-                         struct sources *sources)
+static void open_sources(const struct kv *kv, const struct op_context *ctx, uint32_t first,
+                         uint32_t group, struct sources *sources)
 {
     struct kv_argument argument;
     struct found found;
     size_t at = 0;
 
     *sources = (struct sources){ .pages = kv->items.pages };
-    sources->count = job->op->count / group - first;
+    sources->count = ctx->op->count / group - first;
     sources->list = (struct source *)memory_alloc(&sources->pages->memory,
                                                   sources->count * sizeof *sources->list);
-    for (uint32_t i = 0; kv_op_next(job->op, &at, &argument); i++) {
+    for (uint32_t i = 0; kv_op_next(ctx->op, &at, &argument); i++) {
         if (i / group < first)
             continue;
         struct source *source = &sources->list[i / group - first];
         if (i % group == 0) {
             *source = (struct source){ { KV_TYPE_SET, false, (const uint8_t *)"", 0 }, 1 };
-            if (job_find(kv, &argument, &found))
+            if (op_find(kv, &argument, &found))
                 source->value = kv_collection_of(&found.item);
         } else {
-            source->weight = job_read_score(&argument);
+            source->weight = op_read_score(&argument);
         }
     }
 }
@@ -147,13 +147,13 @@ static void make_room(const struct sources *sources, uint32_t i, enum kv_type ty
     const uint64_t count = collection_count(open_set(sources, i, &set));
 
     room->count += count;
-    room->bytes += collection_bytes(&set) + (set.type != type ? JOB_SCORE_BYTES * count : 0);
+    room->bytes += collection_bytes(&set) + (set.type != type ? OP_SCORE_BYTES * count : 0);
 }
 
 /* Whether the entry has the work left for the sets from `sources->from` up to `end`. If not, answers
  * with an error. Below level 5 all is allowed that can be counted. */
-static bool may_combine(const struct kv *kv, const struct job *job, const struct sources *sources,
-                        uint32_t end)
+static bool may_combine(const struct kv *kv, const struct op_context *ctx,
+                        const struct sources *sources, uint32_t end)
 {
     const uint32_t others = sources->how == KV_SETS_UNITE ? 0 : sources->count - 1;
     struct members_room all = { 0 };
@@ -161,11 +161,11 @@ static bool may_combine(const struct kv *kv, const struct job *job, const struct
     for (uint32_t i = sources->from; i < end; i++)
         make_room(sources, i, sources->list[i].value.type, &all);
     if (all.count >= UINT32_MAX) {
-        work_refuse(job, KV_BOUND_WORK);
+        work_refuse(ctx, KV_BOUND_WORK);
         return false;
     }
     return work_take(
-        kv, job, work_to_build(all.count, all.bytes) + work_to_look(all.count, all.bytes, others));
+        kv, ctx, work_to_build(all.count, all.bytes) + work_to_look(all.count, all.bytes, others));
 }
 
 /* A set that is named again adds nothing to a union without scores. An entry below level 5 may name
@@ -194,48 +194,48 @@ static void build(struct sources *sources, uint32_t end, enum kv_type type,
 }
 
 /* Of the members of one set, or of all if they are united. */
-static bool combine(const struct kv *kv, const struct job *job, uint32_t first,
+static bool combine(const struct kv *kv, const struct op_context *ctx, uint32_t first,
                     struct collection *result)
 {
-    const bool has_scores = job_takes_type(job->op, KV_TYPE_SORTED_SET);
+    const bool has_scores = op_takes_type(ctx->op, KV_TYPE_ZSET);
     struct sources sources;
 
-    open_sources(kv, job, first, has_scores ? 2 : 1, &sources);
-    sources.how = (enum kv_set_combination)job->op->numbers[0];
-    sources.scores = (enum kv_aggregate)job->op->numbers[1];
+    open_sources(kv, ctx, first, has_scores ? 2 : 1, &sources);
+    sources.how = (enum kv_set_combination)ctx->op->numbers[0];
+    sources.scores = (enum kv_aggregate)ctx->op->numbers[1];
     sources.from = sources.how == KV_SETS_INTERSECT ? find_smallest(&sources) : 0;
     const uint32_t end = sources.how == KV_SETS_UNITE ? sources.count : sources.from + 1;
-    const bool is_allowed = may_combine(kv, job, &sources, end);
+    const bool is_allowed = may_combine(kv, ctx, &sources, end);
     if (is_allowed)
-        build(&sources, end, has_scores ? KV_TYPE_SORTED_SET : KV_TYPE_SET, result);
+        build(&sources, end, has_scores ? KV_TYPE_ZSET : KV_TYPE_SET, result);
     close_sources(&sources);
     return is_allowed;
 }
 
-void job_combine_sets(const struct kv *kv, const struct job *job)
+void op_combine_sets(const struct kv *kv, const struct op_context *ctx)
 {
-    const bool has_scores = job_takes_type(job->op, KV_TYPE_SORTED_SET);
+    const bool has_scores = op_takes_type(ctx->op, KV_TYPE_ZSET);
 
-    job_tell_result(kv, job, combine, has_scores ? job_tell_scored : job_tell_members);
+    op_reply_result(kv, ctx, combine, has_scores ? op_reply_scored : op_reply_members);
 }
 
-void job_store_sets(struct kv *kv, const struct job *job)
+void op_store_sets(struct kv *kv, const struct op_context *ctx)
 {
-    job_store_result(kv, job, combine);
+    op_store_result(kv, ctx, combine);
 }
 
 /* With a limit it may end early, so only the members up to that are sure to be looked for. */
-void job_count_common(const struct kv *kv, const struct job *job)
+void op_count_common(const struct kv *kv, const struct op_context *ctx)
 {
-    const uint64_t most = job->op->numbers[0] > 0 ? (uint64_t)job->op->numbers[0] : UINT64_MAX;
-    const uint64_t work_max = work_left(kv, job);
+    const uint64_t most = ctx->op->numbers[0] > 0 ? (uint64_t)ctx->op->numbers[0] : UINT64_MAX;
+    const uint64_t work_max = work_left(kv, ctx);
     uint64_t common = 0, work = 0;
     struct sources sources;
     struct collection set;
     struct element member;
     struct walk walk;
 
-    open_sources(kv, job, 0, 1, &sources);
+    open_sources(kv, ctx, 0, 1, &sources);
     sources.from = find_smallest(&sources);
     const uint32_t count = collection_count(open_set(&sources, sources.from, &set));
     const bool may_fit = work_to_look(count < most ? count : most, 0, sources.count) <= work_max;
@@ -244,10 +244,10 @@ void job_count_common(const struct kv *kv, const struct job *job)
         common += belongs(&sources, &member);
         work += work_to_look(1, member.name.size, sources.count);
     }
-    work_count(kv, job, work);
+    work_count(kv, ctx, work);
     if (may_fit && work <= work_max)
-        job_tell_number(job, (int64_t)common);
+        op_reply_number(ctx, (int64_t)common);
     else
-        work_refuse(job, KV_BOUND_WORK);
+        work_refuse(ctx, KV_BOUND_WORK);
     close_sources(&sources);
 }

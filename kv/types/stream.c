@@ -74,7 +74,7 @@ bool stream_find_entry(const struct stream *stream, const struct stream_id *id,
 void stream_set_text(struct kv *kv, struct stream *stream, const struct stream_name *name,
                      const struct kv_argument *text)
 {
-    (void)job_put(kv, &stream->opened, &(struct element){ .name = bytes_of(name), .value = *text });
+    (void)op_put(kv, &stream->opened, &(struct element){ .name = bytes_of(name), .value = *text });
 }
 
 void stream_set(struct kv *kv, struct stream *stream, const struct stream_name *name,
@@ -99,19 +99,19 @@ void stream_remove(struct kv *kv, struct stream *stream, const struct stream_nam
 {
     const struct kv_argument gone = bytes_of(name);
 
-    job_begin_change(kv, &stream->opened);
+    op_begin_change(kv, &stream->opened);
     (void)collection_remove(&stream->opened.elements, &gone);
 }
 
 /* No element comes before the head. */
-void stream_open(const struct kv *kv, const struct job *job, const struct kv_argument *key,
+void stream_open(const struct kv *kv, const struct op_context *ctx, const struct kv_argument *key,
                  struct stream *stream)
 {
     const struct collection *elements = &stream->opened.elements;
     struct element first;
 
     stream->kv = kv;
-    job_open_key(kv, job, key, &stream->opened);
+    op_open_key(kv, ctx, key, &stream->opened);
     stream->head = (struct stream_head){ .removed = 0 };
     if (collection_bytes(elements) == 0)
         return;
@@ -202,9 +202,9 @@ static struct stream_id next_id(const struct stream_id *id)
     return id->ms < UINT64_MAX ? (struct stream_id){ id->ms + 1, 0 } : *id;
 }
 
-uint64_t stream_now(const struct kv *kv, const struct job *job)
+uint64_t stream_now(const struct kv *kv, const struct op_context *ctx)
 {
-    return job->clock_ms + (uint64_t)kv->store->unix_ms;
+    return ctx->clock_ms + (uint64_t)kv->store->unix_ms;
 }
 
 static uint32_t print(uint8_t *text, uint32_t at, uint64_t number)
@@ -223,31 +223,32 @@ uint32_t stream_print_id(const struct stream_id *id, uint8_t text[STREAM_ID_TEXT
     return print(text, at, id->ms);
 }
 
-void stream_tell_id(const struct job *job, const struct stream_id *id)
+void stream_reply_id(const struct op_context *ctx, const struct stream_id *id)
 {
     uint8_t text[STREAM_ID_TEXT_MAX];
     const uint32_t from = stream_print_id(id, text);
 
-    job_tell_bytes(job, text + from, STREAM_ID_TEXT_MAX - from);
+    op_reply_bytes(ctx, text + from, STREAM_ID_TEXT_MAX - from);
 }
 
 /* -- Adding and removing ----------------------------------------------------------------------- */
 
 /* The id of a new entry: what the client gave has 16 bytes, or 8 without the second number, or
  * none. If there is no such id, answers with an error. */
-static bool choose_id(const struct kv *kv, const struct job *job, const struct kv_argument *given,
-                      const struct stream_id *last, struct stream_id *id)
+static bool choose_id(const struct kv *kv, const struct op_context *ctx,
+                      const struct kv_argument *given, const struct stream_id *last,
+                      struct stream_id *id)
 {
     const struct stream_id next = next_id(last);
 
     if (stream_compare(&next, last) == 0) {
-        job_tell_error(job, KV_NO_MORE_IDS);
+        op_reply_error(ctx, KV_NO_MORE_IDS);
         return false;
     }
     if (given->size == 16) {
         *id = stream_read_id(given);
     } else {
-        const uint64_t ms = given->size == 8 ? bytes_load(given->bytes, 8) : stream_now(kv, job);
+        const uint64_t ms = given->size == 8 ? bytes_load(given->bytes, 8) : stream_now(kv, ctx);
         const bool goes_on = given->size == 8 ? ms == last->ms : ms <= last->ms;
         *id = goes_on ? next : (struct stream_id){ ms, 0 };
         if (given->size == 8 && id->ms != ms)
@@ -255,22 +256,22 @@ static bool choose_id(const struct kv *kv, const struct job *job, const struct k
     }
     if (stream_compare(id, last) > 0)
         return true;
-    job_tell_error(job, KV_ID_TOO_SMALL);
+    op_reply_error(ctx, KV_ID_TOO_SMALL);
     return false;
 }
 
 /* Removes the first entries: all but as many as the first number says, with KV_TO_GIVEN, or those
  * before `least`, if that is an id. The second number, unless it is 0, is the most to remove. */
-static uint32_t trim(struct kv *kv, const struct job *job, struct stream *stream,
+static uint32_t trim(struct kv *kv, const struct op_context *ctx, struct stream *stream,
                      const struct kv_argument *least)
 {
-    const int64_t kept = job->op->numbers[0], most = job->op->numbers[1];
+    const int64_t kept = ctx->op->numbers[0], most = ctx->op->numbers[1];
     uint32_t removed = 0;
 
-    if (!job_has(job, KV_TO_GIVEN) && least->size == 0)
+    if (!op_has(ctx, KV_TO_GIVEN) && least->size == 0)
         return 0;
     const uint32_t first = stream_first(stream), count = stream_entries(stream);
-    if (job_has(job, KV_TO_GIVEN)) {
+    if (op_has(ctx, KV_TO_GIVEN)) {
         removed = count > kept ? count - (uint32_t)kept : 0;
     } else {
         const struct stream_id id = stream_read_id(least);
@@ -281,7 +282,7 @@ static uint32_t trim(struct kv *kv, const struct job *job, struct stream *stream
         return 0;
     stream->head.last = stream_last(stream);
     stream->head.removed += removed;
-    job_begin_change(kv, &stream->opened);
+    op_begin_change(kv, &stream->opened);
     collection_cut(&stream->opened.elements, first, removed);
     stream_set_head(kv, stream);
     return removed;
@@ -299,50 +300,50 @@ static struct kv_argument pack_fields(const struct kv_op *op, uint8_t *bytes)
     return fields;
 }
 
-void job_add_entry(struct kv *kv, const struct job *job)
+void op_add_entry(struct kv *kv, const struct op_context *ctx)
 {
     const size_t size =
-        job->op->arguments_size + job->op->count; /* enough, with STREAM_SHARED too */
+        ctx->op->arguments_size + ctx->op->count; /* enough, with STREAM_SHARED too */
     struct kv_argument arguments[3];              /* key, id, the least id to be kept */
     struct stream stream;
     struct stream_id id;
 
-    job_arguments(job, arguments, 3);
-    stream_open(kv, job, &arguments[0], &stream);
-    if (job_has(job, KV_IF_PRESENT) && !stream_exists(&stream)) {
-        job_tell(job, KV_ANSWER_NULL);
+    op_arguments(ctx, arguments, 3);
+    stream_open(kv, ctx, &arguments[0], &stream);
+    if (op_has(ctx, KV_IF_PRESENT) && !stream_exists(&stream)) {
+        op_reply_plain(ctx, KV_REPLY_NULL);
         return;
     }
     const struct stream_id last = stream_last(&stream);
-    if (!choose_id(kv, job, &arguments[1], &last, &id))
+    if (!choose_id(kv, ctx, &arguments[1], &last, &id))
         return;
     const struct stream_name name = stream_name_of_id(&id);
-    uint8_t *bytes = job_scratch(kv, 2 * size);
-    struct element entry = { .name = bytes_of(&name), .value = pack_fields(job->op, bytes) };
-    if (!job_is_too_long(job, element_size(KV_TYPE_STREAM, &entry))) {
+    uint8_t *bytes = op_scratch(kv, 2 * size);
+    struct element entry = { .name = bytes_of(&name), .value = pack_fields(ctx->op, bytes) };
+    if (!op_is_too_long(ctx, element_size(KV_TYPE_STREAM, &entry))) {
         entry.value = stream_share_names(kv, &stream, &entry.value, bytes + size);
-        (void)job_put(kv, &stream.opened, &entry);
-        const uint32_t trimmed = trim(kv, job, &stream, &arguments[2]);
-        stream_tell_id(job, &id);
-        job_end_change(kv, &stream.opened);
+        (void)op_put(kv, &stream.opened, &entry);
+        const uint32_t trimmed = trim(kv, ctx, &stream, &arguments[2]);
+        stream_reply_id(ctx, &id);
+        op_end_change(kv, &stream.opened);
         if (trimmed > 0)
             observe_besides(kv, &stream.opened.found.place, "txtrim", kv->store->last_version);
     }
-    job_scratch_release(kv, bytes, 2 * size);
+    op_scratch_release(kv, bytes, 2 * size);
 }
 
-void job_trim_stream(struct kv *kv, const struct job *job)
+void op_trim_stream(struct kv *kv, const struct op_context *ctx)
 {
     struct kv_argument arguments[2]; /* key, the least id to be kept */
     struct stream stream;
 
-    job_arguments(job, arguments, 2);
-    stream_open(kv, job, &arguments[0], &stream);
-    job_tell_number(job, trim(kv, job, &stream, &arguments[1]));
-    job_end_change(kv, &stream.opened);
+    op_arguments(ctx, arguments, 2);
+    stream_open(kv, ctx, &arguments[0], &stream);
+    op_reply_number(ctx, trim(kv, ctx, &stream, &arguments[1]));
+    op_end_change(kv, &stream.opened);
 }
 
-void job_delete_entries(struct kv *kv, const struct job *job)
+void op_delete_entries(struct kv *kv, const struct op_context *ctx)
 {
     struct kv_argument argument;
     struct element entry;
@@ -350,10 +351,10 @@ void job_delete_entries(struct kv *kv, const struct job *job)
     int64_t removed = 0;
     size_t at = 0;
 
-    (void)kv_op_next(job->op, &at, &argument);
-    stream_open(kv, job, &argument, &stream);
+    (void)kv_op_next(ctx->op, &at, &argument);
+    stream_open(kv, ctx, &argument, &stream);
     const struct stream_id last = stream_last(&stream);
-    while (kv_op_next(job->op, &at, &argument)) {
+    while (kv_op_next(ctx->op, &at, &argument)) {
         const struct stream_id id = stream_read_id(&argument);
         const struct stream_name name = stream_name_of_id(&id);
         const struct kv_argument bytes = bytes_of(&name);
@@ -369,33 +370,33 @@ void job_delete_entries(struct kv *kv, const struct job *job)
         stream.head.removed += (uint64_t)removed;
         stream_set_head(kv, &stream);
     }
-    job_end_change(kv, &stream.opened);
-    job_tell_number(job, removed);
+    op_end_change(kv, &stream.opened);
+    op_reply_number(ctx, removed);
 }
 
 /* Sets the last id, and, if they are given, how many entries there were and which one was the
  * highest that was deleted. */
-void job_set_last_id(struct kv *kv, const struct job *job)
+void op_set_last_id(struct kv *kv, const struct op_context *ctx)
 {
-    const uint64_t added = (uint64_t)job->op->numbers[0];
-    const bool has_added = job_has(job, KV_TO_GIVEN);
+    const uint64_t added = (uint64_t)ctx->op->numbers[0];
+    const bool has_added = op_has(ctx, KV_TO_GIVEN);
     struct kv_argument arguments[3]; /* key, id, deleted id */
     struct stream stream;
 
-    job_arguments(job, arguments, 3);
-    stream_open(kv, job, &arguments[0], &stream);
+    op_arguments(ctx, arguments, 3);
+    stream_open(kv, ctx, &arguments[0], &stream);
     const struct stream_id id = stream_read_id(&arguments[1]);
     const uint32_t count = stream_entries(&stream);
     const struct stream_id top =
         count > 0 ? stream_id_at(&stream, stream_first(&stream) + count - 1) : id;
     if (!stream_exists(&stream)) {
-        job_tell_error(job, KV_NO_KEY);
+        op_reply_error(ctx, KV_NO_KEY);
     } else if (stream_compare(&id, &top) < 0) {
-        job_tell_error(job, KV_ID_BELOW_LAST);
+        op_reply_error(ctx, KV_ID_BELOW_LAST);
     } else if (stream_compare(&id, &stream.head.deleted) < 0) {
-        job_tell_error(job, KV_ID_BELOW_DELETED);
+        op_reply_error(ctx, KV_ID_BELOW_DELETED);
     } else if (has_added && count > 0 && added < count) {
-        job_tell_error(job, KV_FEWER_THAN_THERE_ARE);
+        op_reply_error(ctx, KV_FEWER_THAN_THERE_ARE);
     } else {
         stream.head.last = id;
         if (has_added)
@@ -403,75 +404,76 @@ void job_set_last_id(struct kv *kv, const struct job *job)
         if (arguments[2].size > 0)
             stream.head.deleted = stream_read_id(&arguments[2]);
         stream_set_head(kv, &stream);
-        job_end_change(kv, &stream.opened);
-        job_tell(job, KV_ANSWER_OK);
+        op_end_change(kv, &stream.opened);
+        op_reply_plain(ctx, KV_REPLY_OK);
     }
 }
 
 /* -- Reading ----------------------------------------------------------------------------------- */
 
-void stream_tell_entries(const struct job *job, const struct stream *stream, struct range range)
+void stream_reply_entries(const struct op_context *ctx, const struct stream *stream,
+                          struct range range)
 {
     struct stream_names names = { 0 };
     struct element entry;
     struct walk walk;
 
-    job_tell_array(job, (uint32_t)range.size);
+    op_reply_array(ctx, (uint32_t)range.size);
     collection_walk(&walk, &stream->opened.elements, (uint32_t)range.from, (uint32_t)range.size,
-                    job_has(job, KV_AT_RIGHT));
+                    op_has(ctx, KV_AT_RIGHT));
     while (collection_next(&walk, &entry))
-        stream_tell_entry(job, stream, &names, &entry);
+        stream_reply_entry(ctx, stream, &names, &entry);
 }
 
-void job_count_entries(const struct kv *kv, const struct job *job)
+void op_count_entries(const struct kv *kv, const struct op_context *ctx)
 {
     struct kv_argument key;
     struct stream stream;
 
-    job_arguments(job, &key, 1);
+    op_arguments(ctx, &key, 1);
     if (kv_is_changes(&key)) {
-        job_tell_number(job, (int64_t)kv->store->changes->length);
+        op_reply_number(ctx, (int64_t)kv->store->changes->length);
         return;
     }
-    stream_open(kv, job, &key, &stream);
-    job_tell_number(job, stream_entries(&stream));
+    stream_open(kv, ctx, &key, &stream);
+    op_reply_number(ctx, stream_entries(&stream));
 }
 
 /* The entries from one id to another, both included; at most as many as the number says. */
-struct range job_entries(const struct job *job, const struct stream *stream)
+struct range op_entries(const struct op_context *ctx, const struct stream *stream)
 {
-    const int64_t most = job->op->numbers[0];
+    const int64_t most = ctx->op->numbers[0];
     struct kv_argument arguments[3]; /* key, ids */
 
-    job_arguments(job, arguments, 3);
+    op_arguments(ctx, arguments, 3);
     const struct stream_id first = stream_read_id(&arguments[1]);
     const struct stream_id last = stream_read_id(&arguments[2]);
     const uint32_t from = stream_before_id(stream, &first), to = stream_up_to_id(stream, &last);
     const uint32_t all = to > from ? to - from : 0;
     const uint32_t size = most >= 0 && most < all ? (uint32_t)most : all;
-    return (struct range){ job_has(job, KV_AT_RIGHT) ? from + all - size : from, size };
+    return (struct range){ op_has(ctx, KV_AT_RIGHT) ? from + all - size : from, size };
 }
 
-void job_get_entries(const struct kv *kv, const struct job *job)
+void op_get_entries(const struct kv *kv, const struct op_context *ctx)
 {
     struct kv_argument key;
     struct stream stream;
 
-    job_arguments(job, &key, 1);
-    stream_open(kv, job, &key, &stream);
-    if (job->op->numbers[0] == 0 && stream_exists(&stream))
-        job_tell(job, KV_ANSWER_NULL_ARRAY);
+    op_arguments(ctx, &key, 1);
+    stream_open(kv, ctx, &key, &stream);
+    if (ctx->op->numbers[0] == 0 && stream_exists(&stream))
+        op_reply_plain(ctx, KV_REPLY_NULL_ARRAY);
     else
-        stream_tell_entries(job, &stream, job_entries(job, &stream));
+        stream_reply_entries(ctx, &stream, op_entries(ctx, &stream));
 }
 
 /* What XREAD wants of a stream: entries after an id of 16 bytes; of 1 byte: the last one; without
  * an id: none. The number is the most that it wants, unless it is 0. */
-static struct range news(const struct job *job, const struct stream *stream,
+static struct range news(const struct op_context *ctx, const struct stream *stream,
                          const struct kv_argument *after)
 {
     const uint32_t end = collection_count(&stream->opened.elements);
-    const int64_t most = job->op->numbers[0];
+    const int64_t most = ctx->op->numbers[0];
     uint32_t from = end;
 
     if (after->size == 16) {
@@ -484,80 +486,80 @@ static struct range news(const struct job *job, const struct stream *stream,
 }
 
 /* Where a client goes on that is to wait for more. */
-static void tell_ids(const struct kv *kv, const struct job *job)
+static void tell_ids(const struct kv *kv, const struct op_context *ctx)
 {
     struct kv_argument key, after;
     struct stream stream;
     uint8_t bytes[16];
     size_t at = 0;
 
-    job_tell_array(job, job->op->count / 2);
-    while (kv_op_next(job->op, &at, &key) && kv_op_next(job->op, &at, &after)) {
+    op_reply_array(ctx, ctx->op->count / 2);
+    while (kv_op_next(ctx->op, &at, &key) && kv_op_next(ctx->op, &at, &after)) {
         struct stream_id id = changes_last(kv);
         if (after.size == 16) {
             id = stream_read_id(&after);
         } else if (!kv_is_changes(&key)) {
-            stream_open(kv, job, &key, &stream);
+            stream_open(kv, ctx, &key, &stream);
             id = stream_last(&stream);
         }
         bytes_store(bytes, 8, id.ms);
         bytes_store(bytes + 8, 8, id.seq);
-        job_tell_bytes(job, bytes, sizeof bytes);
+        op_reply_bytes(ctx, bytes, sizeof bytes);
     }
 }
 
 /* How many entries XREAD wants of a stream; CHANGES_MISSING: not all of them are there. */
-static uint64_t count_news(const struct kv *kv, const struct job *job,
+static uint64_t count_news(const struct kv *kv, const struct op_context *ctx,
                            const struct kv_argument *key, const struct kv_argument *after)
 {
     struct stream stream;
 
     if (kv_is_changes(key))
-        return changes_count_news(kv, job, after);
-    stream_open(kv, job, key, &stream);
-    return news(job, &stream, after).size;
+        return changes_count_news(kv, ctx, after);
+    stream_open(kv, ctx, key, &stream);
+    return news(ctx, &stream, after).size;
 }
 
-static void tell_news(const struct kv *kv, const struct job *job, const struct kv_argument *key,
-                      const struct kv_argument *after)
+static void tell_news(const struct kv *kv, const struct op_context *ctx,
+                      const struct kv_argument *key, const struct kv_argument *after)
 {
     struct stream stream;
 
     if (kv_is_changes(key)) {
-        changes_tell_news(kv, job, after);
+        changes_reply_news(kv, ctx, after);
         return;
     }
-    stream_open(kv, job, key, &stream);
-    stream_tell_entries(job, &stream, news(job, &stream, after));
+    stream_open(kv, ctx, key, &stream);
+    stream_reply_entries(ctx, &stream, news(ctx, &stream, after));
 }
 
-void job_read_streams(const struct kv *kv, const struct job *job)
+void op_read_streams(const struct kv *kv, const struct op_context *ctx)
 {
     struct kv_argument key, after;
     int64_t told = 0;
     size_t at = 0;
 
-    while (kv_op_next(job->op, &at, &key) && kv_op_next(job->op, &at, &after)) {
-        const uint64_t count = count_news(kv, job, &key, &after);
+    while (kv_op_next(ctx->op, &at, &key) && kv_op_next(ctx->op, &at, &after)) {
+        const uint64_t count = count_news(kv, ctx, &key, &after);
         if (kv_is_changes(&key) && count == CHANGES_MISSING) {
-            changes_tell_missing(kv, job);
+            changes_reply_missing(kv, ctx);
             return;
         }
         told += count > 0;
     }
-    if (told == 0 && job_has(job, KV_OR_IDS))
-        tell_ids(kv, job);
-    if (told == 0 && !job_has(job, KV_OR_IDS))
-        job_tell(job, KV_ANSWER_NULL_ARRAY);
+    if (told == 0 && op_has(ctx, KV_OR_IDS))
+        tell_ids(kv, ctx);
+    if (told == 0 && !op_has(ctx, KV_OR_IDS))
+        op_reply_plain(ctx, KV_REPLY_NULL_ARRAY);
     if (told == 0)
         return;
-    job_tell_answer(job, &(struct kv_answer){ KV_ANSWER_STREAMS, .number = told });
-    for (at = 0; kv_op_next(job->op, &at, &key) && kv_op_next(job->op, &at, &after);) {
-        if (count_news(kv, job, &key, &after) == 0)
+    op_reply(ctx, &(struct kv_reply){ KV_REPLY_STREAMS, .number = told });
+    for (at = 0; kv_op_next(ctx->op, &at, &key) && kv_op_next(ctx->op, &at, &after);) {
+        if (count_news(kv, ctx, &key, &after) == 0)
             continue;
-        job_tell_answer(job, &(struct kv_answer){ KV_ANSWER_STREAM, .number = 2 });
-        job_tell_bytes(job, key.bytes, key.size);
-        tell_news(kv, job, &key, &after);
+        op_reply(ctx, &(struct kv_reply){ KV_REPLY_STREAM, .number = 2 });
+        op_reply_bytes(ctx, key.bytes, key.size);
+        tell_news(kv, ctx, &key, &after);
     }
 }
 
@@ -566,7 +568,7 @@ void job_read_streams(const struct kv *kv, const struct job *job)
 /* The fields of so many bytes of entries are not counted: each string takes a byte at least. */
 #define SURELY_SHORT (8u << 10)
 /* Room for the heads of an answer without any entry. */
-#define HEADS_MIN (16 * JOB_ANSWER_BYTES)
+#define HEADS_MIN (16 * OP_REPLY_BYTES)
 
 uint64_t stream_bytes(const struct stream *stream, struct range range)
 {
@@ -587,7 +589,7 @@ static uint64_t told_by(const struct estimate *estimate, const struct stream *st
     uint64_t told = 0;
 
     if (bytes <= SURELY_SHORT)
-        return bytes * (1 + JOB_ANSWER_BYTES);
+        return bytes * (1 + OP_REPLY_BYTES);
     if (cost_is_too_long(estimate, bytes))
         return bytes;
     collection_walk(&walk, &stream->opened.elements, (uint32_t)range.from, (uint32_t)range.size,
@@ -615,16 +617,16 @@ void stream_tells_entries(const struct estimate *estimate, const struct stream *
 
 void cost_get_entries(const struct estimate *estimate)
 {
-    const struct job job = { .op = estimate->op };
+    const struct op_context ctx = { .op = estimate->op };
     struct stream stream;
 
-    stream_open(estimate->kv, &job, &estimate->key, &stream);
-    stream_tells_entries(estimate, &stream, job_entries(&job, &stream));
+    stream_open(estimate->kv, &ctx, &estimate->key, &stream);
+    stream_tells_entries(estimate, &stream, op_entries(&ctx, &stream));
 }
 
 void cost_read_streams(const struct estimate *estimate)
 {
-    const struct job job = { .op = estimate->op };
+    const struct op_context ctx = { .op = estimate->op };
     struct kv_argument key, after;
     struct stream stream;
     size_t at = 0;
@@ -635,7 +637,7 @@ void cost_read_streams(const struct estimate *estimate)
             stream_tells(estimate, changes_told(estimate, &after));
             continue;
         }
-        stream_open(estimate->kv, &job, &key, &stream);
-        stream_tells_entries(estimate, &stream, news(&job, &stream, &after));
+        stream_open(estimate->kv, &ctx, &key, &stream);
+        stream_tells_entries(estimate, &stream, news(&ctx, &stream, &after));
     }
 }

@@ -28,8 +28,8 @@ struct stream_name {
 };
 
 /* An empty stream if there is no key. To change it: the functions below, and then
- * job_end_change(). */
-void stream_open(const struct kv *kv, const struct job *job, const struct kv_argument *key,
+ * op_end_change(). */
+void stream_open(const struct kv *kv, const struct op_context *ctx, const struct kv_argument *key,
                  struct stream *stream);
 static inline bool stream_exists(const struct stream *stream)
 {
@@ -82,13 +82,13 @@ static inline int stream_compare(const struct stream_id *a, const struct stream_
 }
 
 /* Unix time. */
-uint64_t stream_now(const struct kv *kv, const struct job *job);
+uint64_t stream_now(const struct kv *kv, const struct op_context *ctx);
 
 /* "ms-seq", at the end of `text`. Returns the offset at which it begins. */
 #define STREAM_ID_TEXT_MAX 41u
 uint32_t stream_print_id(const struct stream_id *id, uint8_t text[STREAM_ID_TEXT_MAX]);
 
-void stream_tell_id(const struct job *job, const struct stream_id *id);
+void stream_reply_id(const struct op_context *ctx, const struct stream_id *id);
 /* For costs: the size of the elements at these places. */
 uint64_t stream_bytes(const struct stream *stream, struct range range);
 /* An answer has so many bytes, or these entries: as the store is now. Writes under way may add
@@ -99,15 +99,16 @@ void stream_tells_entries(const struct estimate *estimate, const struct stream *
                           struct range wanted);
 
 /* The entries that an XRANGE names. */
-struct range job_entries(const struct job *job, const struct stream *stream);
+struct range op_entries(const struct op_context *ctx, const struct stream *stream);
 /* The first 7 pairs of XINFO STREAM. */
 struct stream_summary {
     uint64_t count, added; /* entries; all that there ever were */
     struct stream_id first, last, deleted;
 };
-void stream_tell_summary(const struct job *job, const struct stream_summary *summary);
+void stream_reply_summary(const struct op_context *ctx, const struct stream_summary *summary);
 /* Array of the entries at these places. */
-void stream_tell_entries(const struct job *job, const struct stream *stream, struct range range);
+void stream_reply_entries(const struct op_context *ctx, const struct stream *stream,
+                          struct range range);
 
 /* -- stream_field_names.c ---------------------------------------------------------------------------- */
 
@@ -116,8 +117,8 @@ struct stream_names {
     uint64_t set;
     struct kv_argument strings;
 };
-void stream_tell_entry(const struct job *job, const struct stream *stream,
-                       struct stream_names *names, const struct element *entry);
+void stream_reply_entry(const struct op_context *ctx, const struct stream *stream,
+                        struct stream_names *names, const struct element *entry);
 /* For costs: the size of an answer with this entry. */
 uint64_t stream_told(const struct stream *stream, struct stream_names *names,
                      const struct element *entry);
@@ -129,13 +130,14 @@ struct kv_argument stream_share_names(struct kv *kv, struct stream *stream,
 /* -- stream_changes.c: the last changes, read as a stream (kv/store/change_feed.h) -------------------------- */
 
 /* How many changes XREAD wants after this id; CHANGES_MISSING: some are in the window no more. Then
- * changes_tell_missing() answers. changes_tell_news() tells an array of them. */
+ * changes_reply_missing() answers. changes_reply_news() tells an array of them. */
 #define CHANGES_MISSING UINT32_MAX
-uint32_t changes_count_news(const struct kv *kv, const struct job *job,
+uint32_t changes_count_news(const struct kv *kv, const struct op_context *ctx,
                             const struct kv_argument *after);
-void changes_tell_news(const struct kv *kv, const struct job *job, const struct kv_argument *after);
-void changes_tell_missing(const struct kv *kv, const struct job *job);
+void changes_reply_news(const struct kv *kv, const struct op_context *ctx,
+                        const struct kv_argument *after);
+void changes_reply_missing(const struct kv *kv, const struct op_context *ctx);
 struct stream_id changes_last(const struct kv *kv);
-void changes_tell_info(const struct kv *kv, const struct job *job);
+void changes_reply_info(const struct kv *kv, const struct op_context *ctx);
 /* For costs: the size of an answer with them. */
 uint64_t changes_told(const struct estimate *estimate, const struct kv_argument *after);

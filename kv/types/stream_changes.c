@@ -5,7 +5,7 @@
  * turn may take long. */
 #define TOLD_MAX (256u << 10)
 /* The pieces of a change, and their bytes but those of the key. */
-#define CHANGE_TOLD (12 * JOB_ANSWER_BYTES + 2 * STREAM_ID_TEXT_MAX + 64u)
+#define CHANGE_TOLD (12 * OP_REPLY_BYTES + 2 * STREAM_ID_TEXT_MAX + 64u)
 
 /* -- What is told ------------------------------------------------------------------------------ */
 
@@ -19,31 +19,31 @@ struct stream_id changes_last(const struct kv *kv)
     return id_of(&kv->store->changes->last);
 }
 
-static void tell_text(const struct job *job, const char *text)
+static void tell_text(const struct op_context *ctx, const char *text)
 {
-    job_tell_bytes(job, (const uint8_t *)text, (uint32_t)strlen(text));
+    op_reply_bytes(ctx, (const uint8_t *)text, (uint32_t)strlen(text));
 }
 
-static void tell_change(const struct job *job, const struct change *change)
+static void tell_change(const struct op_context *ctx, const struct change *change)
 {
     const struct kv_event *event = &change->event;
     const struct stream_id id = id_of(&change->id);
     const bool has_key = event->key.size > 0 || event->type != '\0';
 
-    job_tell_array(job, 2);
-    stream_tell_id(job, &id);
-    job_tell_array(job, 4 + 2u * has_key + 2u * (event->version != 0));
-    tell_text(job, "event");
-    tell_text(job, event->name);
-    tell_text(job, "database");
-    job_tell_cursor(job, event->database);
+    op_reply_array(ctx, 2);
+    stream_reply_id(ctx, &id);
+    op_reply_array(ctx, 4 + 2u * has_key + 2u * (event->version != 0));
+    tell_text(ctx, "event");
+    tell_text(ctx, event->name);
+    tell_text(ctx, "database");
+    op_reply_cursor(ctx, event->database);
     if (has_key) {
-        tell_text(job, "key");
-        job_tell_bytes(job, event->key.bytes, event->key.size);
+        tell_text(ctx, "key");
+        op_reply_bytes(ctx, event->key.bytes, event->key.size);
     }
     if (event->version != 0) {
-        tell_text(job, "version");
-        job_tell_cursor(job, event->version);
+        tell_text(ctx, "version");
+        op_reply_cursor(ctx, event->version);
     }
 }
 
@@ -82,23 +82,24 @@ static bool find_news(const struct kv *kv, const struct kv_argument *after, int6
     return true;
 }
 
-uint32_t changes_count_news(const struct kv *kv, const struct job *job,
+uint32_t changes_count_news(const struct kv *kv, const struct op_context *ctx,
                             const struct kv_argument *after)
 {
     struct news news;
 
-    return find_news(kv, after, job->op->numbers[0], &news) ? news.count : CHANGES_MISSING;
+    return find_news(kv, after, ctx->op->numbers[0], &news) ? news.count : CHANGES_MISSING;
 }
 
-void changes_tell_news(const struct kv *kv, const struct job *job, const struct kv_argument *after)
+void changes_reply_news(const struct kv *kv, const struct op_context *ctx,
+                        const struct kv_argument *after)
 {
     struct change change;
     struct news news;
 
-    (void)find_news(kv, after, job->op->numbers[0], &news);
-    job_tell_array(job, news.count);
+    (void)find_news(kv, after, ctx->op->numbers[0], &news);
+    op_reply_array(ctx, news.count);
     for (uint32_t i = 0; i < news.count && changes_next(&news.from, &change); i++)
-        tell_change(job, &change);
+        tell_change(ctx, &change);
 }
 
 struct text {
@@ -118,7 +119,7 @@ static void add(struct text *text, const char *piece, const struct kv_change_id 
     text->size += size + (uint32_t)sizeof digits - from;
 }
 
-void changes_tell_missing(const struct kv *kv, const struct job *job)
+void changes_reply_missing(const struct kv *kv, const struct op_context *ctx)
 {
     const struct changes *changes = kv->store->changes;
     struct text text = { .size = 0 };
@@ -127,8 +128,8 @@ void changes_tell_missing(const struct kv *kv, const struct job *job)
     add(&text,
         " are not known here any more: ask another node, or read all keys again and go on from ",
         &changes->last);
-    job_tell_answer(job, &(struct kv_answer){
-                             .type = KV_ANSWER_REFUSAL, .bytes = text.bytes, .size = text.size });
+    op_reply(ctx, &(struct kv_reply){
+                      .type = KV_REPLY_ERROR_TEXT, .bytes = text.bytes, .size = text.size });
 }
 
 uint64_t changes_told(const struct estimate *estimate, const struct kv_argument *after)
@@ -142,40 +143,40 @@ uint64_t changes_told(const struct estimate *estimate, const struct kv_argument 
 
 /* -- XINFO STREAM ------------------------------------------------------------------------------ */
 
-static void tell_edge(const struct job *job, const char *word, struct changes_walk walk)
+static void tell_edge(const struct op_context *ctx, const char *word, struct changes_walk walk)
 {
     struct change change;
 
-    tell_text(job, word);
+    tell_text(ctx, word);
     if (changes_next(&walk, &change))
-        tell_change(job, &change);
+        tell_change(ctx, &change);
     else
-        job_tell(job, KV_ANSWER_NULL);
+        op_reply_plain(ctx, KV_REPLY_NULL);
 }
 
-void changes_tell_info(const struct kv *kv, const struct job *job)
+void changes_reply_info(const struct kv *kv, const struct op_context *ctx)
 {
     const struct changes *changes = kv->store->changes;
     const struct changes_walk all = { changes, 0, 0 };
     struct changes_walk walk = all, last;
     struct change first = { .id = { 0, 0 } };
 
-    if (job->op->numbers[0] != KV_INFO_STREAM) {
-        job_tell_error(job, KV_IS_CHANGES);
+    if (ctx->op->numbers[0] != KV_INFO_STREAM) {
+        op_reply_error(ctx, KV_IS_CHANGES);
         return;
     }
     (void)changes_next(&walk, &first);
     changes_from_last(changes, &last);
-    job_tell_answer(job, &(struct kv_answer){ KV_ANSWER_MAP, .number = 10 });
-    stream_tell_summary(job, &(struct stream_summary){
-                                 .count = changes->length,
-                                 .added = changes->length,
-                                 .first = id_of(&first.id),
-                                 .last = id_of(&changes->last),
-                                 .deleted = id_of(&changes->missing),
-                             });
-    tell_text(job, "groups");
-    job_tell_number(job, 0);
-    tell_edge(job, "first-entry", all);
-    tell_edge(job, "last-entry", last);
+    op_reply(ctx, &(struct kv_reply){ KV_REPLY_MAP, .number = 10 });
+    stream_reply_summary(ctx, &(struct stream_summary){
+                                  .count = changes->length,
+                                  .added = changes->length,
+                                  .first = id_of(&first.id),
+                                  .last = id_of(&changes->last),
+                                  .deleted = id_of(&changes->missing),
+                              });
+    tell_text(ctx, "groups");
+    op_reply_number(ctx, 0);
+    tell_edge(ctx, "first-entry", all);
+    tell_edge(ctx, "last-entry", last);
 }

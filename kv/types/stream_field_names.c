@@ -66,25 +66,25 @@ static bool next_field(struct fields *fields, struct element *field)
     return true;
 }
 
-void stream_tell_entry(const struct job *job, const struct stream *stream,
-                       struct stream_names *names, const struct element *entry)
+void stream_reply_entry(const struct op_context *ctx, const struct stream *stream,
+                        struct stream_names *names, const struct element *entry)
 {
     struct element field;
     uint32_t count = 0;
 
     /* A change may tell one entry many times. That is work only where somebody listens. */
-    if (job->listener == NULL || !told_fits(stream->kv->store, job, 1))
+    if (ctx->listener == NULL || !reply_fits(stream->kv->store, ctx, 1))
         return;
     const struct stream_id id = stream_id_of(entry);
     struct fields fields = fields_of(stream, names, entry), counted = fields;
     while (next_field(&counted, &field))
         count++;
-    job_tell_array(job, 2);
-    stream_tell_id(job, &id);
-    job_tell_array(job, 2 * count);
+    op_reply_array(ctx, 2);
+    stream_reply_id(ctx, &id);
+    op_reply_array(ctx, 2 * count);
     while (next_field(&fields, &field)) {
-        job_tell_bytes(job, field.name.bytes, field.name.size);
-        job_tell_bytes(job, field.value.bytes, field.value.size);
+        op_reply_bytes(ctx, field.name.bytes, field.name.size);
+        op_reply_bytes(ctx, field.value.bytes, field.value.size);
         kv_step(stream->kv, 0);
     }
 }
@@ -93,11 +93,11 @@ uint64_t stream_told(const struct stream *stream, struct stream_names *names,
                      const struct element *entry)
 {
     struct fields fields = fields_of(stream, names, entry);
-    uint64_t told = 3 * JOB_ANSWER_BYTES + STREAM_ID_TEXT_MAX;
+    uint64_t told = 3 * OP_REPLY_BYTES + STREAM_ID_TEXT_MAX;
     struct element field;
 
     while (next_field(&fields, &field))
-        told += 2 * JOB_ANSWER_BYTES + field.name.size + field.value.size;
+        told += 2 * OP_REPLY_BYTES + field.name.size + field.value.size;
     kv_step(stream->kv, entry->value.size);
     return told;
 }
@@ -132,7 +132,7 @@ static uint8_t find_set(struct kv *kv, struct stream *stream, const struct kv_ar
 
     collection_walk(&walk, elements, place, left < SETS_MAX ? left : SETS_MAX, false);
     for (; collection_next(&walk, &element) && element.name.bytes[0] == STREAM_NAMES; set++)
-        if (job_is_same(&element.value, names))
+        if (op_is_same(&element.value, names))
             return (uint8_t)set;
     if (set > SETS_MAX || collection_bytes(elements) < SETS_FROM_BYTES)
         return 0;

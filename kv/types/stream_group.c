@@ -224,13 +224,13 @@ static uint64_t next_number(struct kv *kv, struct stream *stream)
     return stream->head.named;
 }
 
-bool consumer_take(struct kv *kv, const struct job *job, struct stream *stream,
+bool consumer_take(struct kv *kv, const struct op_context *ctx, struct stream *stream,
                    const struct group *group, const struct kv_argument *name,
                    struct consumer *consumer)
 {
     if (consumer_find(stream, group, name, consumer))
         return false;
-    *consumer = (struct consumer){ next_number(kv, stream), stream_now(kv, job), 0 };
+    *consumer = (struct consumer){ next_number(kv, stream), stream_now(kv, ctx), 0 };
     const struct stream_name called = stream_name(STREAM_CALLED, &consumer->number, 1, NULL);
     stream_set_text(kv, stream, &called, name);
     consumer_set(kv, stream, group, name, consumer);
@@ -241,7 +241,7 @@ bool consumer_take(struct kv *kv, const struct job *job, struct stream *stream,
 
 static void cut(struct kv *kv, struct stream *stream, struct range range)
 {
-    job_begin_change(kv, &stream->opened);
+    op_begin_change(kv, &stream->opened);
     if (range.size > 0)
         collection_cut(&stream->opened.elements, (uint32_t)range.from, (uint32_t)range.size);
 }
@@ -315,7 +315,7 @@ static struct range take_run(struct runs *runs)
 }
 
 /* What was pending at the consumer is not pending any more. Returns how many entries that were. */
-static uint64_t drop_consumer(struct kv *kv, const struct job *job, struct stream *stream,
+static uint64_t drop_consumer(struct kv *kv, const struct op_context *ctx, struct stream *stream,
                               const struct group *group, const struct kv_argument *name)
 {
     struct consumer consumer;
@@ -329,7 +329,7 @@ static uint64_t drop_consumer(struct kv *kv, const struct job *job, struct strea
         cut(kv, stream, run);
         runs.owned.from -= run.size; /* the run stood before both */
         runs.end -= run.size;
-        work_count(kv, job, 2 * WORK_CHANGE); /* never refused: it is how to make room */
+        work_count(kv, ctx, 2 * WORK_CHANGE); /* never refused: it is how to make room */
     }
     remove_consumer(kv, stream, group, name, consumer.number);
     return count;
@@ -338,64 +338,64 @@ static uint64_t drop_consumer(struct kv *kv, const struct job *job, struct strea
 /* -- XGROUP ------------------------------------------------------------------------------------ */
 
 /* Sets what the group has read: up to an id, or all, and the call's second number of entries. */
-static void set_read(const struct job *job, const struct stream *stream,
+static void set_read(const struct op_context *ctx, const struct stream *stream,
                      const struct kv_argument *id, struct group *group)
 {
     group->last = id->size > 0 ? stream_read_id(id) : stream_last(stream);
-    group->read_1 = (uint64_t)job->op->numbers[1];
+    group->read_1 = (uint64_t)ctx->op->numbers[1];
 }
 
 /* Whether there is what the action needs. If not, answers with an error. */
-static bool is_possible(const struct job *job, const struct stream *stream, bool has_group)
+static bool is_possible(const struct op_context *ctx, const struct stream *stream, bool has_group)
 {
-    const int64_t action = job->op->numbers[0];
+    const int64_t action = ctx->op->numbers[0];
 
-    if (!stream_exists(stream) && !job_has(job, KV_MAKE_STREAM))
-        job_tell_error(job, KV_NO_STREAM);
+    if (!stream_exists(stream) && !op_has(ctx, KV_MAKE_STREAM))
+        op_reply_error(ctx, KV_NO_STREAM);
     else if (has_group && action == KV_GROUP_CREATE)
-        job_tell_error(job, KV_GROUP_EXISTS);
+        op_reply_error(ctx, KV_GROUP_EXISTS);
     else if (!has_group && action != KV_GROUP_CREATE && action != KV_GROUP_DESTROY)
-        job_tell_error(job, KV_NO_GROUP);
+        op_reply_error(ctx, KV_NO_GROUP);
     else
         return true;
     return false;
 }
 
-void job_change_group(struct kv *kv, const struct job *job)
+void op_change_group(struct kv *kv, const struct op_context *ctx)
 {
     struct kv_argument arguments[3]; /* key, group, an id or a consumer */
     struct consumer consumer;
     struct stream stream;
     struct group group;
 
-    job_arguments(job, arguments, 3);
-    stream_open(kv, job, &arguments[0], &stream);
+    op_arguments(ctx, arguments, 3);
+    stream_open(kv, ctx, &arguments[0], &stream);
     const bool has_group = group_find(&stream, &arguments[1], &group);
-    if (!is_possible(job, &stream, has_group))
+    if (!is_possible(ctx, &stream, has_group))
         return;
-    switch ((enum kv_group_action)job->op->numbers[0]) {
+    switch ((enum kv_group_action)ctx->op->numbers[0]) {
     case KV_GROUP_CREATE:
         group.number = next_number(kv, &stream);
-        set_read(job, &stream, &arguments[2], &group);
+        set_read(ctx, &stream, &arguments[2], &group);
         group_set(kv, &stream, &arguments[1], &group);
-        job_tell(job, KV_ANSWER_OK);
+        op_reply_plain(ctx, KV_REPLY_OK);
         break;
     case KV_GROUP_SET_ID:
-        set_read(job, &stream, &arguments[2], &group);
+        set_read(ctx, &stream, &arguments[2], &group);
         group_set(kv, &stream, &arguments[1], &group);
-        job_tell(job, KV_ANSWER_OK);
+        op_reply_plain(ctx, KV_REPLY_OK);
         break;
     case KV_GROUP_DESTROY:
         if (has_group)
             remove_group(kv, &stream, &arguments[1], &group);
-        job_tell_number(job, has_group);
+        op_reply_number(ctx, has_group);
         break;
     case KV_GROUP_CREATE_CONSUMER:
-        job_tell_number(job, consumer_take(kv, job, &stream, &group, &arguments[2], &consumer));
+        op_reply_number(ctx, consumer_take(kv, ctx, &stream, &group, &arguments[2], &consumer));
         break;
     case KV_GROUP_DELETE_CONSUMER:
-        job_tell_number(job, (int64_t)drop_consumer(kv, job, &stream, &group, &arguments[2]));
+        op_reply_number(ctx, (int64_t)drop_consumer(kv, ctx, &stream, &group, &arguments[2]));
         break;
     }
-    job_end_change(kv, &stream.opened);
+    op_end_change(kv, &stream.opened);
 }

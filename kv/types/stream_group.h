@@ -28,7 +28,7 @@ bool consumer_find(const struct stream *stream, const struct group *group,
 void consumer_set(struct kv *kv, struct stream *stream, const struct group *group,
                   const struct kv_argument *name, const struct consumer *consumer);
 /* Finds a consumer, or makes one. Returns whether it is new. */
-bool consumer_take(struct kv *kv, const struct job *job, struct stream *stream,
+bool consumer_take(struct kv *kv, const struct op_context *ctx, struct stream *stream,
                    const struct group *group, const struct kv_argument *name,
                    struct consumer *consumer);
 

@@ -2,47 +2,48 @@
 #include "kv/op/work.h"
 #include "kv/types/stream_group.h"
 
-static void tell_consumer(const struct job *job, const struct stream *stream, uint64_t number)
+static void tell_consumer(const struct op_context *ctx, const struct stream *stream,
+                          uint64_t number)
 {
     const struct stream_name called = stream_name(STREAM_CALLED, &number, 1, NULL);
     const struct kv_argument name = stream_text(stream, &called);
 
-    job_tell_bytes(job, name.bytes, name.size);
+    op_reply_bytes(ctx, name.bytes, name.size);
 }
 
 /* -- XPENDING ---------------------------------------------------------------------------------- */
 
 /* How many entries are pending, the first and the last of them, and how many each consumer has. */
-static void tell_summary(const struct job *job, const struct stream *stream,
+static void tell_summary(const struct op_context *ctx, const struct stream *stream,
                          const struct group *group)
 {
     const struct range all = part_of(stream, STREAM_PENDING, group->number);
     struct consumers consumers = consumers_of(stream, group);
     uint32_t busy = 0;
 
-    job_tell_array(job, 4);
-    job_tell_number(job, (int64_t)all.size);
+    op_reply_array(ctx, 4);
+    op_reply_number(ctx, (int64_t)all.size);
     if (all.size == 0) {
-        job_tell(job, KV_ANSWER_NULL);
-        job_tell(job, KV_ANSWER_NULL);
-        job_tell(job, KV_ANSWER_NULL_ARRAY);
+        op_reply_plain(ctx, KV_REPLY_NULL);
+        op_reply_plain(ctx, KV_REPLY_NULL);
+        op_reply_plain(ctx, KV_REPLY_NULL_ARRAY);
         return;
     }
     const struct stream_id first = pending_at(stream, all.from);
     const struct stream_id last = pending_at(stream, all.from + all.size - 1);
-    stream_tell_id(job, &first);
-    stream_tell_id(job, &last);
-    work_count(stream->kv, job, consumers.left.size * WORK_CHANGE);
+    stream_reply_id(ctx, &first);
+    stream_reply_id(ctx, &last);
+    work_count(stream->kv, ctx, consumers.left.size * WORK_CHANGE);
     while (consumers_next(&consumers))
         busy += part_of(stream, STREAM_OWNED, consumers.consumer.number).size > 0;
-    job_tell_array(job, busy);
+    op_reply_array(ctx, busy);
     for (consumers = consumers_of(stream, group); consumers_next(&consumers);) {
         const uint64_t count = part_of(stream, STREAM_OWNED, consumers.consumer.number).size;
         if (count == 0)
             continue;
-        job_tell_array(job, 2);
-        job_tell_bytes(job, consumers.name.bytes, consumers.name.size);
-        job_tell_cursor(job, count);
+        op_reply_array(ctx, 2);
+        op_reply_bytes(ctx, consumers.name.bytes, consumers.name.size);
+        op_reply_cursor(ctx, count);
     }
 }
 
@@ -54,10 +55,10 @@ struct wanted {
 };
 
 /* Tells them, or only counts them. */
-static uint32_t visit(const struct job *job, const struct stream *stream, const struct group *group,
-                      const struct wanted *wanted, bool is_told)
+static uint32_t visit(const struct op_context *ctx, const struct stream *stream,
+                      const struct group *group, const struct wanted *wanted, bool is_told)
 {
-    const int64_t most = job->op->numbers[0], idle_min = job->op->numbers[1];
+    const int64_t most = ctx->op->numbers[0], idle_min = ctx->op->numbers[1];
     const uint32_t from = pending_before(stream, wanted->part, wanted->owner, &wanted->from);
     struct element element;
     struct walk walk;
@@ -73,33 +74,33 @@ static uint32_t visit(const struct job *job, const struct stream *stream, const 
             (void)stream_read(&element.value, &pending, sizeof pending);
         else
             (void)pending_find(stream, group, &id, &pending);
-        work_count(stream->kv, job, WORK_LOOK / 2);
+        work_count(stream->kv, ctx, WORK_LOOK / 2);
         const int64_t idle_ms = (int64_t)(wanted->now_ms - pending.since_ms);
         if (idle_min > 0 && idle_ms < idle_min)
             continue;
         count++;
         if (!is_told)
             continue;
-        job_tell_array(job, 4);
-        stream_tell_id(job, &id);
-        tell_consumer(job, stream, pending.consumer);
-        job_tell_number(job, idle_ms > 0 ? idle_ms : 0);
-        job_tell_number(job, (int64_t)pending.times);
+        op_reply_array(ctx, 4);
+        stream_reply_id(ctx, &id);
+        tell_consumer(ctx, stream, pending.consumer);
+        op_reply_number(ctx, idle_ms > 0 ? idle_ms : 0);
+        op_reply_number(ctx, (int64_t)pending.times);
     }
     return count;
 }
 
-static void tell_pending(const struct kv *kv, const struct job *job, const struct stream *stream,
-                         const struct group *group)
+static void tell_pending(const struct kv *kv, const struct op_context *ctx,
+                         const struct stream *stream, const struct group *group)
 {
     struct kv_argument arguments[5]; /* key, group, from, to, consumer */
-    struct wanted wanted = { STREAM_PENDING, group->number, stream_now(kv, job), .end = 0 };
+    struct wanted wanted = { STREAM_PENDING, group->number, stream_now(kv, ctx), .end = 0 };
     struct consumer consumer;
 
-    job_arguments(job, arguments, job->op->count);
-    if (job->op->count == 5) {
+    op_arguments(ctx, arguments, ctx->op->count);
+    if (ctx->op->count == 5) {
         if (!consumer_find(stream, group, &arguments[4], &consumer)) {
-            job_tell_array(job, 0);
+            op_reply_array(ctx, 0);
             return;
         }
         wanted.part = STREAM_OWNED;
@@ -109,108 +110,109 @@ static void tell_pending(const struct kv *kv, const struct job *job, const struc
     wanted.end = all.from + all.size;
     wanted.from = stream_read_id(&arguments[2]);
     wanted.to = stream_read_id(&arguments[3]);
-    job_tell_array(job, visit(job, stream, group, &wanted, false));
-    (void)visit(job, stream, group, &wanted, true);
+    op_reply_array(ctx, visit(ctx, stream, group, &wanted, false));
+    (void)visit(ctx, stream, group, &wanted, true);
 }
 
-void job_get_pending(const struct kv *kv, const struct job *job)
+void op_get_pending(const struct kv *kv, const struct op_context *ctx)
 {
     struct kv_argument arguments[2]; /* key, group */
     struct stream stream;
     struct group group;
 
-    job_arguments(job, arguments, 2);
-    stream_open(kv, job, &arguments[0], &stream);
+    op_arguments(ctx, arguments, 2);
+    stream_open(kv, ctx, &arguments[0], &stream);
     if (!group_find(&stream, &arguments[1], &group))
-        job_tell_error(job, KV_NO_GROUP);
-    else if (job->op->count == 2)
-        tell_summary(job, &stream, &group);
+        op_reply_error(ctx, KV_NO_GROUP);
+    else if (ctx->op->count == 2)
+        tell_summary(ctx, &stream, &group);
     else
-        tell_pending(kv, job, &stream, &group);
+        tell_pending(kv, ctx, &stream, &group);
 }
 
 /* -- XINFO ------------------------------------------------------------------------------------- */
 
-static void tell_map(const struct job *job, uint32_t pairs)
+static void tell_map(const struct op_context *ctx, uint32_t pairs)
 {
-    job_tell_answer(job, &(struct kv_answer){ KV_ANSWER_MAP, .number = pairs });
+    op_reply(ctx, &(struct kv_reply){ KV_REPLY_MAP, .number = pairs });
 }
 
-static void tell_word(const struct job *job, const char *word)
+static void tell_word(const struct op_context *ctx, const char *word)
 {
-    job_tell_bytes(job, (const uint8_t *)word, (uint32_t)strlen(word));
+    op_reply_bytes(ctx, (const uint8_t *)word, (uint32_t)strlen(word));
 }
 
 /* XSETID and XGROUP can set a count just below the highest number, and entries then take it beyond.
  * It is told as the highest that these commands accept, so that an export can be imported. */
-static void tell_count(const struct job *job, const char *word, uint64_t count)
+static void tell_count(const struct op_context *ctx, const char *word, uint64_t count)
 {
-    tell_word(job, word);
-    job_tell_number(job, count < INT64_MAX ? (int64_t)count : INT64_MAX);
+    tell_word(ctx, word);
+    op_reply_number(ctx, count < INT64_MAX ? (int64_t)count : INT64_MAX);
 }
 
-static void tell_id(const struct job *job, const char *word, const struct stream_id *id)
+static void tell_id(const struct op_context *ctx, const char *word, const struct stream_id *id)
 {
-    tell_word(job, word);
-    stream_tell_id(job, id);
+    tell_word(ctx, word);
+    stream_reply_id(ctx, id);
 }
 
-static void tell_name(const struct job *job, const struct kv_argument *name)
+static void tell_name(const struct op_context *ctx, const struct kv_argument *name)
 {
-    tell_word(job, "name");
-    job_tell_bytes(job, name->bytes, name->size);
+    tell_word(ctx, "name");
+    op_reply_bytes(ctx, name->bytes, name->size);
 }
 
 /* `count_1`: one more than the count; 0: unknown. */
-static void tell_known(const struct job *job, const char *word, uint64_t count_1)
+static void tell_known(const struct op_context *ctx, const char *word, uint64_t count_1)
 {
-    tell_word(job, word);
+    tell_word(ctx, word);
     if (count_1 == 0)
-        job_tell(job, KV_ANSWER_NULL);
+        op_reply_plain(ctx, KV_REPLY_NULL);
     else
-        job_tell_number(job, (count_1 < INT64_MAX ? (int64_t)count_1 : INT64_MAX) - 1);
+        op_reply_number(ctx, (count_1 < INT64_MAX ? (int64_t)count_1 : INT64_MAX) - 1);
 }
 
-static void tell_lag(const struct job *job, const struct stream *stream, const struct group *group)
+static void tell_lag(const struct op_context *ctx, const struct stream *stream,
+                     const struct group *group)
 {
     int64_t lag;
 
-    tell_word(job, "lag");
+    tell_word(ctx, "lag");
     if (group_lag(stream, group, &lag))
-        job_tell_number(job, lag);
+        op_reply_number(ctx, lag);
     else
-        job_tell(job, KV_ANSWER_NULL);
+        op_reply_plain(ctx, KV_REPLY_NULL);
 }
 
 /* Redis also tells how large its tree is, with 100 entries a node. Nothing here looks like that. */
 #define NODE_ENTRIES 100
 
-void stream_tell_summary(const struct job *job, const struct stream_summary *summary)
+void stream_reply_summary(const struct op_context *ctx, const struct stream_summary *summary)
 {
     const uint64_t count = summary->count;
     const uint64_t nodes = count / NODE_ENTRIES + (count % NODE_ENTRIES > 0);
 
-    tell_count(job, "length", count);
-    tell_count(job, "radix-tree-keys", nodes);
-    tell_count(job, "radix-tree-nodes", 1 + nodes);
-    tell_id(job, "last-generated-id", &summary->last);
-    tell_id(job, "max-deleted-entry-id", &summary->deleted);
-    tell_count(job, "entries-added", summary->added);
-    tell_id(job, "recorded-first-entry-id", &summary->first);
+    tell_count(ctx, "length", count);
+    tell_count(ctx, "radix-tree-keys", nodes);
+    tell_count(ctx, "radix-tree-nodes", 1 + nodes);
+    tell_id(ctx, "last-generated-id", &summary->last);
+    tell_id(ctx, "max-deleted-entry-id", &summary->deleted);
+    tell_count(ctx, "entries-added", summary->added);
+    tell_id(ctx, "recorded-first-entry-id", &summary->first);
 }
 
-static void tell_stream(const struct job *job, const struct stream *stream)
+static void tell_stream(const struct op_context *ctx, const struct stream *stream)
 {
     const uint32_t count = stream_entries(stream);
 
-    stream_tell_summary(job, &(struct stream_summary){
-                                 .count = count,
-                                 .added = stream->head.removed + count,
-                                 .first = count > 0 ? stream_id_at(stream, stream_first(stream))
-                                                    : (struct stream_id){ 0, 0 },
-                                 .last = stream_last(stream),
-                                 .deleted = stream->head.deleted,
-                             });
+    stream_reply_summary(ctx, &(struct stream_summary){
+                                  .count = count,
+                                  .added = stream->head.removed + count,
+                                  .first = count > 0 ? stream_id_at(stream, stream_first(stream))
+                                                     : (struct stream_id){ 0, 0 },
+                                  .last = stream_last(stream),
+                                  .deleted = stream->head.deleted,
+                              });
 }
 
 /* Walks over the groups of a stream. */
@@ -245,175 +247,175 @@ static bool next_group(struct groups *groups)
     return true;
 }
 
-static void tell_edge(const struct job *job, const struct stream *stream, const char *word,
+static void tell_edge(const struct op_context *ctx, const struct stream *stream, const char *word,
                       uint32_t place)
 {
     struct element entry;
 
-    tell_word(job, word);
+    tell_word(ctx, word);
     if (stream_entries(stream) == 0) {
-        job_tell(job, KV_ANSWER_NULL);
+        op_reply_plain(ctx, KV_REPLY_NULL);
         return;
     }
     collection_at(&stream->opened.elements, place, &entry);
-    stream_tell_entry(job, stream, &(struct stream_names){ 0 }, &entry);
+    stream_reply_entry(ctx, stream, &(struct stream_names){ 0 }, &entry);
 }
 
-static void tell_short(const struct job *job, const struct stream *stream)
+static void tell_short(const struct op_context *ctx, const struct stream *stream)
 {
     const struct groups groups = groups_of(stream);
 
-    tell_map(job, 10);
-    tell_stream(job, stream);
-    tell_count(job, "groups", groups.end - groups.place);
-    tell_edge(job, stream, "first-entry", stream_first(stream));
-    tell_edge(job, stream, "last-entry", collection_count(&stream->opened.elements) - 1);
+    tell_map(ctx, 10);
+    tell_stream(ctx, stream);
+    tell_count(ctx, "groups", groups.end - groups.place);
+    tell_edge(ctx, stream, "first-entry", stream_first(stream));
+    tell_edge(ctx, stream, "last-entry", collection_count(&stream->opened.elements) - 1);
 }
 
-static void tell_groups(const struct job *job, const struct stream *stream)
+static void tell_groups(const struct op_context *ctx, const struct stream *stream)
 {
     struct groups groups = groups_of(stream);
 
-    job_tell_array(job, groups.end - groups.place);
+    op_reply_array(ctx, groups.end - groups.place);
     while (next_group(&groups)) {
         const struct group *group = &groups.group;
-        tell_map(job, 6);
-        tell_name(job, &groups.name);
-        tell_count(job, "consumers", part_of(stream, STREAM_CONSUMER, group->number).size);
-        tell_count(job, "pending", part_of(stream, STREAM_PENDING, group->number).size);
-        tell_id(job, "last-delivered-id", &group->last);
-        tell_known(job, "entries-read", group->read_1);
-        tell_lag(job, stream, group);
+        tell_map(ctx, 6);
+        tell_name(ctx, &groups.name);
+        tell_count(ctx, "consumers", part_of(stream, STREAM_CONSUMER, group->number).size);
+        tell_count(ctx, "pending", part_of(stream, STREAM_PENDING, group->number).size);
+        tell_id(ctx, "last-delivered-id", &group->last);
+        tell_known(ctx, "entries-read", group->read_1);
+        tell_lag(ctx, stream, group);
     }
 }
 
-static void tell_consumers(const struct kv *kv, const struct job *job, const struct stream *stream,
-                           const struct group *group)
+static void tell_consumers(const struct kv *kv, const struct op_context *ctx,
+                           const struct stream *stream, const struct group *group)
 {
     struct consumers consumers = consumers_of(stream, group);
-    const uint64_t now_ms = stream_now(kv, job);
+    const uint64_t now_ms = stream_now(kv, ctx);
 
-    job_tell_array(job, (uint32_t)consumers.left.size);
+    op_reply_array(ctx, (uint32_t)consumers.left.size);
     while (consumers_next(&consumers)) {
         const struct consumer *consumer = &consumers.consumer;
         const int64_t idle_ms = (int64_t)(now_ms - consumer->seen_ms);
         const int64_t inactive_ms = (int64_t)(now_ms - (consumer->active_ms_1 - 1));
-        tell_map(job, 4);
-        tell_name(job, &consumers.name);
-        tell_count(job, "pending", part_of(stream, STREAM_OWNED, consumer->number).size);
-        tell_word(job, "idle");
-        job_tell_number(job, idle_ms > 0 ? idle_ms : 0);
-        tell_word(job, "inactive");
-        job_tell_number(job, consumer->active_ms_1 == 0 ? -1 : inactive_ms > 0 ? inactive_ms : 0);
+        tell_map(ctx, 4);
+        tell_name(ctx, &consumers.name);
+        tell_count(ctx, "pending", part_of(stream, STREAM_OWNED, consumer->number).size);
+        tell_word(ctx, "idle");
+        op_reply_number(ctx, idle_ms > 0 ? idle_ms : 0);
+        tell_word(ctx, "inactive");
+        op_reply_number(ctx, consumer->active_ms_1 == 0 ? -1 : inactive_ms > 0 ? inactive_ms : 0);
     }
 }
 
 /* -- XINFO STREAM FULL ------------------------------------------------------------------------- */
 
 /* The first pending entries of a group, or of one of its consumers: then without a name. */
-static void tell_all_pending(const struct job *job, const struct stream *stream,
+static void tell_all_pending(const struct op_context *ctx, const struct stream *stream,
                              const struct group *group, const struct consumer *of)
 {
     const struct range all = of == NULL ? part_of(stream, STREAM_PENDING, group->number)
                                         : part_of(stream, STREAM_OWNED, of->number);
-    const uint64_t most = (uint64_t)job->op->numbers[1];
+    const uint64_t most = (uint64_t)ctx->op->numbers[1];
     const uint64_t count = most > 0 && most < all.size ? most : all.size;
 
-    tell_count(job, "pel-count", all.size);
-    tell_word(job, "pending");
-    job_tell_array(job, (uint32_t)count);
+    tell_count(ctx, "pel-count", all.size);
+    tell_word(ctx, "pending");
+    op_reply_array(ctx, (uint32_t)count);
     for (uint64_t i = 0; i < count; i++) {
         const struct stream_id id = pending_at(stream, all.from + i);
         struct pending pending = { .times = 0 };
         (void)pending_find(stream, group, &id, &pending);
-        job_tell_array(job, of == NULL ? 4 : 3);
-        stream_tell_id(job, &id);
+        op_reply_array(ctx, of == NULL ? 4 : 3);
+        stream_reply_id(ctx, &id);
         if (of == NULL)
-            tell_consumer(job, stream, pending.consumer);
-        job_tell_number(job, (int64_t)pending.since_ms);
-        job_tell_number(job, (int64_t)pending.times);
+            tell_consumer(ctx, stream, pending.consumer);
+        op_reply_number(ctx, (int64_t)pending.since_ms);
+        op_reply_number(ctx, (int64_t)pending.times);
     }
 }
 
-static void tell_full_group(const struct job *job, const struct stream *stream,
+static void tell_full_group(const struct op_context *ctx, const struct stream *stream,
                             const struct groups *groups)
 {
     const struct group *group = &groups->group;
     struct consumers consumers = consumers_of(stream, group);
 
-    tell_map(job, 7);
-    tell_name(job, &groups->name);
-    tell_id(job, "last-delivered-id", &group->last);
-    tell_known(job, "entries-read", group->read_1);
-    tell_lag(job, stream, group);
-    tell_all_pending(job, stream, group, NULL);
-    tell_word(job, "consumers");
-    job_tell_array(job, (uint32_t)consumers.left.size);
+    tell_map(ctx, 7);
+    tell_name(ctx, &groups->name);
+    tell_id(ctx, "last-delivered-id", &group->last);
+    tell_known(ctx, "entries-read", group->read_1);
+    tell_lag(ctx, stream, group);
+    tell_all_pending(ctx, stream, group, NULL);
+    tell_word(ctx, "consumers");
+    op_reply_array(ctx, (uint32_t)consumers.left.size);
     while (consumers_next(&consumers)) {
         const struct consumer *consumer = &consumers.consumer;
-        tell_map(job, 5);
-        tell_name(job, &consumers.name);
-        tell_count(job, "seen-time", consumer->seen_ms);
-        tell_count(job, "active-time", consumer->active_ms_1 - 1);
-        tell_all_pending(job, stream, group, consumer);
+        tell_map(ctx, 5);
+        tell_name(ctx, &consumers.name);
+        tell_count(ctx, "seen-time", consumer->seen_ms);
+        tell_count(ctx, "active-time", consumer->active_ms_1 - 1);
+        tell_all_pending(ctx, stream, group, consumer);
     }
 }
 
-static void tell_full(const struct job *job, const struct stream *stream)
+static void tell_full(const struct op_context *ctx, const struct stream *stream)
 {
-    const uint64_t most = (uint64_t)job->op->numbers[1];
+    const uint64_t most = (uint64_t)ctx->op->numbers[1];
     const uint32_t count = stream_entries(stream);
     struct groups groups = groups_of(stream);
 
-    tell_map(job, 9);
-    tell_stream(job, stream);
-    tell_word(job, "entries");
-    stream_tell_entries(
-        job, stream,
+    tell_map(ctx, 9);
+    tell_stream(ctx, stream);
+    tell_word(ctx, "entries");
+    stream_reply_entries(
+        ctx, stream,
         (struct range){ stream_first(stream), most > 0 && most < count ? most : count });
-    tell_word(job, "groups");
-    job_tell_array(job, groups.end - groups.place);
+    tell_word(ctx, "groups");
+    op_reply_array(ctx, groups.end - groups.place);
     while (next_group(&groups))
-        tell_full_group(job, stream, &groups);
+        tell_full_group(ctx, stream, &groups);
 }
 
-void job_stream_info(const struct kv *kv, const struct job *job)
+void op_stream_info(const struct kv *kv, const struct op_context *ctx)
 {
     struct kv_argument arguments[2]; /* key, group */
     struct stream stream;
     struct group group;
 
-    job_arguments(job, arguments, job->op->count);
+    op_arguments(ctx, arguments, ctx->op->count);
     if (kv_is_changes(&arguments[0])) {
-        changes_tell_info(kv, job);
+        changes_reply_info(kv, ctx);
         return;
     }
-    stream_open(kv, job, &arguments[0], &stream);
+    stream_open(kv, ctx, &arguments[0], &stream);
     if (!stream_exists(&stream)) {
-        job_tell_error(job, KV_NO_KEY);
+        op_reply_error(ctx, KV_NO_KEY);
         return;
     }
-    switch ((enum kv_stream_info)job->op->numbers[0]) {
+    switch ((enum kv_stream_info)ctx->op->numbers[0]) {
     case KV_INFO_STREAM:
-        tell_short(job, &stream);
+        tell_short(ctx, &stream);
         break;
     case KV_INFO_FULL:
-        tell_full(job, &stream);
+        tell_full(ctx, &stream);
         break;
     case KV_INFO_GROUPS:
-        tell_groups(job, &stream);
+        tell_groups(ctx, &stream);
         break;
     case KV_INFO_CONSUMERS:
         if (group_find(&stream, &arguments[1], &group))
-            tell_consumers(kv, job, &stream, &group);
+            tell_consumers(kv, ctx, &stream, &group);
         else
-            job_tell_error(job, KV_NO_GROUP);
+            op_reply_error(ctx, KV_NO_GROUP);
         break;
     case KV_INFO_UNREAD:
         if (group_find(&stream, &arguments[1], &group))
-            job_tell_number(job, group_news(&stream, &group));
+            op_reply_number(ctx, group_news(&stream, &group));
         else
-            job_tell_error(job, KV_NO_GROUP);
+            op_reply_error(ctx, KV_NO_GROUP);
         break;
     }
 }
@@ -421,19 +423,19 @@ void job_stream_info(const struct kv *kv, const struct job *job)
 /* -- Costs ------------------------------------------------------------------------------------- */
 
 /* The size of an answer with a pending entry, or with a consumer, without its name. */
-#define PENDING_TOLD (16 * JOB_ANSWER_BYTES)
+#define PENDING_TOLD (16 * OP_REPLY_BYTES)
 /* So many consumers may get their first entry by writes under way. */
 #define CONSUMERS_SOON 1024u
 
 void cost_get_pending(const struct estimate *estimate)
 {
     const bool is_summary = estimate->op->count == 2;
-    const struct job job = { .op = estimate->op };
+    const struct op_context ctx = { .op = estimate->op };
     struct stream stream;
     struct group group;
     uint64_t count = 0;
 
-    stream_open(estimate->kv, &job, &estimate->key, &stream);
+    stream_open(estimate->kv, &ctx, &estimate->key, &stream);
     if (group_find(&stream, &estimate->second, &group))
         count = part_of(&stream, is_summary ? STREAM_CONSUMER : STREAM_PENDING, group.number).size;
     if (estimate->op->numbers[1] > 0) /* it looks at all to find such as are idle */
@@ -486,7 +488,7 @@ static uint64_t told_by_all_pending(const struct stream *stream, uint64_t most)
 void cost_stream_info(const struct estimate *estimate)
 {
     const bool is_full = estimate->op->numbers[0] == KV_INFO_FULL;
-    const struct job job = { .op = estimate->op };
+    const struct op_context ctx = { .op = estimate->op };
     const uint64_t most = (uint64_t)estimate->op->numbers[1];
     struct stream stream;
 
@@ -494,7 +496,7 @@ void cost_stream_info(const struct estimate *estimate)
         stream_tells(estimate, PENDING_TOLD * 8 + 2 * KV_KEY_SIZE_MAX);
         return;
     }
-    stream_open(estimate->kv, &job, &estimate->key, &stream);
+    stream_open(estimate->kv, &ctx, &estimate->key, &stream);
     const uint32_t first = stream_first(&stream), count = stream_entries(&stream);
     const struct range besides = told_besides(estimate, &stream);
     const uint64_t told = stream_bytes(&stream, besides) + besides.size * PENDING_TOLD;

@@ -15,24 +15,24 @@ struct reading {
 };
 
 /* Gets the next one, and opens it. Returns false after the last. */
-static bool next_reading(const struct kv *kv, const struct job *job, size_t *at,
+static bool next_reading(const struct kv *kv, const struct op_context *ctx, size_t *at,
                          struct reading *reading, bool *has_group)
 {
-    const struct kv_op *op = job->op;
+    const struct kv_op *op = ctx->op;
 
     if (!kv_op_next(op, at, &reading->key) || !kv_op_next(op, at, &reading->after) ||
         !kv_op_next(op, at, &reading->group_name) || !kv_op_next(op, at, &reading->consumer_name))
         return false;
-    stream_open(kv, job, &reading->key, &reading->stream);
+    stream_open(kv, ctx, &reading->key, &reading->stream);
     *has_group = group_find(&reading->stream, &reading->group_name, &reading->group);
     reading->news =
         *has_group && reading->after.size == 0 ? group_news(&reading->stream, &reading->group) : 0;
     return true;
 }
 
-static uint32_t at_most(const struct job *job, uint64_t count)
+static uint32_t at_most(const struct op_context *ctx, uint64_t count)
 {
-    const int64_t most = job->op->numbers[0];
+    const int64_t most = ctx->op->numbers[0];
 
     return most > 0 && (uint64_t)most < count ? (uint32_t)most : (uint32_t)count;
 }
@@ -43,14 +43,14 @@ static uint32_t at_most(const struct job *job, uint64_t count)
 #define NEWS_BYTES_MAX (1u << 20)
 
 /* How many of the entries from a place on a call gives. */
-static uint32_t given(const struct job *job, const struct stream *stream, uint32_t from,
+static uint32_t given(const struct op_context *ctx, const struct stream *stream, uint32_t from,
                       uint32_t count)
 {
     uint32_t least = count > 0;
     uint32_t most = count < NEWS_MAX ? count : NEWS_MAX;
 
-    if (job->op->numbers[0] > 0)
-        return at_most(job, count);
+    if (ctx->op->numbers[0] > 0)
+        return at_most(ctx, count);
     while (least < most) {
         const uint32_t middle = most - (most - least) / 2;
         if (stream_bytes(stream, (struct range){ from, middle }) <= NEWS_BYTES_MAX)
@@ -61,128 +61,129 @@ static uint32_t given(const struct job *job, const struct stream *stream, uint32
     return least;
 }
 
-static void tell_news(struct kv *kv, const struct job *job, struct reading *reading)
+static void tell_news(struct kv *kv, const struct op_context *ctx, struct reading *reading)
 {
-    const struct pending pending = { reading->consumer.number, stream_now(kv, job), 1 };
+    const struct pending pending = { reading->consumer.number, stream_now(kv, ctx), 1 };
     struct stream *stream = &reading->stream;
     const uint32_t news = reading->news;
     const uint32_t count =
-        given(job, stream, collection_count(&stream->opened.elements) - news, news);
+        given(ctx, stream, collection_count(&stream->opened.elements) - news, news);
     struct element entry;
 
-    job_tell_array(job, count);
+    op_reply_array(ctx, count);
     for (uint32_t i = 0; i < count; i++) {
         const uint32_t place = collection_count(&stream->opened.elements) - news + i;
         collection_at(&stream->opened.elements, place, &entry);
         const struct stream_id id = stream_id_of(&entry);
-        stream_tell_entry(job, stream, &(struct stream_names){ 0 }, &entry);
+        stream_reply_entry(ctx, stream, &(struct stream_names){ 0 }, &entry);
         group_note_read(stream, &reading->group, &id);
-        if (!job_has(job, KV_NO_PENDING))
+        if (!op_has(ctx, KV_NO_PENDING))
             pending_set(kv, stream, &reading->group, &id, &pending);
     }
-    if (count > 0 && !job_has(job, KV_NO_PENDING))
+    if (count > 0 && !op_has(ctx, KV_NO_PENDING))
         reading->consumer.active_ms_1 = pending.since_ms + 1;
     group_set(kv, stream, &reading->group_name, &reading->group);
 }
 
 /* What the consumer has got after an id and not acknowledged, once more. */
-static void tell_again(struct kv *kv, const struct job *job, struct reading *reading)
+static void tell_again(struct kv *kv, const struct op_context *ctx, struct reading *reading)
 {
     const uint64_t consumer = reading->consumer.number;
     struct stream *stream = &reading->stream;
     const struct stream_id after = stream_read_id(&reading->after);
     const struct range owned = part_of(stream, STREAM_OWNED, consumer);
     const uint32_t from = pending_up_to(stream, STREAM_OWNED, consumer, &after);
-    const uint32_t count = at_most(job, owned.from + owned.size - from);
+    const uint32_t count = at_most(ctx, owned.from + owned.size - from);
     struct pending pending;
     struct element entry;
 
-    job_tell_array(job, count);
+    op_reply_array(ctx, count);
     for (uint32_t i = 0; i < count; i++) {
         const struct stream_id id = pending_at(stream, from + i);
         if (!stream_find_entry(stream, &id, &entry)) {
-            job_tell_array(job, 2);
-            stream_tell_id(job, &id);
-            job_tell(job, KV_ANSWER_NULL_ARRAY);
+            op_reply_array(ctx, 2);
+            stream_reply_id(ctx, &id);
+            op_reply_plain(ctx, KV_REPLY_NULL_ARRAY);
             continue;
         }
-        stream_tell_entry(job, stream, &(struct stream_names){ 0 }, &entry);
+        stream_reply_entry(ctx, stream, &(struct stream_names){ 0 }, &entry);
         if (!pending_find(stream, &reading->group, &id, &pending) || pending.consumer != consumer)
             continue;
-        pending.since_ms = stream_now(kv, job);
+        pending.since_ms = stream_now(kv, ctx);
         pending.times++;
         pending_set(kv, stream, &reading->group, &id, &pending);
     }
 }
 
 /* `is_told`: the answer has promised this stream. */
-static void read_group(struct kv *kv, const struct job *job, struct reading *reading, bool is_told)
+static void read_group(struct kv *kv, const struct op_context *ctx, struct reading *reading,
+                       bool is_told)
 {
     struct stream *stream = &reading->stream;
 
-    (void)consumer_take(kv, job, stream, &reading->group, &reading->consumer_name,
+    (void)consumer_take(kv, ctx, stream, &reading->group, &reading->consumer_name,
                         &reading->consumer);
-    reading->consumer.seen_ms = stream_now(kv, job);
+    reading->consumer.seen_ms = stream_now(kv, ctx);
     if (is_told) {
-        job_tell_answer(job, &(struct kv_answer){ KV_ANSWER_STREAM, .number = 2 });
-        job_tell_bytes(job, reading->key.bytes, reading->key.size);
+        op_reply(ctx, &(struct kv_reply){ KV_REPLY_STREAM, .number = 2 });
+        op_reply_bytes(ctx, reading->key.bytes, reading->key.size);
         if (reading->after.size > 0)
-            tell_again(kv, job, reading);
+            tell_again(kv, ctx, reading);
         else
-            tell_news(kv, job, reading);
+            tell_news(kv, ctx, reading);
     }
     consumer_set(kv, stream, &reading->group, &reading->consumer_name, &reading->consumer);
-    job_end_change(kv, &stream->opened);
+    op_end_change(kv, &stream->opened);
 }
 
 /* How many entries the call gives from this stream, at most. */
-static uint64_t count_given(const struct job *job, const struct reading *reading)
+static uint64_t count_given(const struct op_context *ctx, const struct reading *reading)
 {
     if (reading->after.size > 0)
-        return at_most(job, part_of(&reading->stream, STREAM_PENDING, reading->group.number).size);
-    return job->op->numbers[0] == 0 && reading->news > NEWS_MAX ? NEWS_MAX
-                                                                : at_most(job, reading->news);
+        return at_most(ctx, part_of(&reading->stream, STREAM_PENDING, reading->group.number).size);
+    return ctx->op->numbers[0] == 0 && reading->news > NEWS_MAX ? NEWS_MAX
+                                                                : at_most(ctx, reading->news);
 }
 
 /* A stream without news is not told. If one is there twice, the second time tells what the first has
  * left. */
-void job_read_group(struct kv *kv, const struct job *job)
+void op_read_group(struct kv *kv, const struct op_context *ctx)
 {
-    const uint32_t count = job->op->count / 4;
-    uint8_t *are_told = job_scratch(kv, count);
+    const uint32_t count = ctx->op->count / 4;
+    uint8_t *are_told = op_scratch(kv, count);
     bool has_group = true, has_all = true;
     struct reading reading;
     uint64_t entries = 0;
     int64_t told = 0;
     size_t at = 0;
 
-    for (uint32_t i = 0; next_reading(kv, job, &at, &reading, &has_group); i++) {
+    for (uint32_t i = 0; next_reading(kv, ctx, &at, &reading, &has_group); i++) {
         has_all = has_all && has_group;
         are_told[i] = has_group && (reading.after.size > 0 || reading.news > 0);
         told += are_told[i];
-        entries += are_told[i] ? count_given(job, &reading) : 0;
+        entries += are_told[i] ? count_given(ctx, &reading) : 0;
     }
     if (!has_all)
-        job_tell_error(job, KV_NO_GROUP);
-    else if (!work_take(kv, job, work_times(entries, WORK_CHANGE)))
+        op_reply_error(ctx, KV_NO_GROUP);
+    else if (!work_take(kv, ctx, work_times(entries, WORK_CHANGE)))
         has_all = false;
     else if (told == 0)
-        job_tell(job, KV_ANSWER_NULL_ARRAY);
+        op_reply_plain(ctx, KV_REPLY_NULL_ARRAY);
     else
-        job_tell_answer(job, &(struct kv_answer){ KV_ANSWER_STREAMS, .number = told });
+        op_reply(ctx, &(struct kv_reply){ KV_REPLY_STREAMS, .number = told });
     if (has_all && count == 1) { /* it is still open */
-        read_group(kv, job, &reading, are_told[0] != 0);
+        read_group(kv, ctx, &reading, are_told[0] != 0);
     } else if (has_all) {
         at = 0;
-        for (uint32_t i = 0; next_reading(kv, job, &at, &reading, &has_group); i++)
-            read_group(kv, job, &reading, are_told[i] != 0);
+        for (uint32_t i = 0; next_reading(kv, ctx, &at, &reading, &has_group); i++)
+            read_group(kv, ctx, &reading, are_told[i] != 0);
     }
-    job_scratch_release(kv, are_told, count);
+    op_scratch_release(kv, are_told, count);
 }
 
 /* -- XACK -------------------------------------------------------------------------------------- */
 
-void job_acknowledge(struct kv *kv, const struct job *job)
+void op_acknowledge(struct kv *kv, const struct op_context *ctx)
 {
     struct kv_argument arguments[2], id; /* key, group */
     struct stream stream;
@@ -190,15 +191,15 @@ void job_acknowledge(struct kv *kv, const struct job *job)
     int64_t removed = 0;
     size_t at = 0;
 
-    (void)(kv_op_next(job->op, &at, &arguments[0]) && kv_op_next(job->op, &at, &arguments[1]));
-    stream_open(kv, job, &arguments[0], &stream);
+    (void)(kv_op_next(ctx->op, &at, &arguments[0]) && kv_op_next(ctx->op, &at, &arguments[1]));
+    stream_open(kv, ctx, &arguments[0], &stream);
     const bool has_group = group_find(&stream, &arguments[1], &group);
-    while (has_group && kv_op_next(job->op, &at, &id)) {
+    while (has_group && kv_op_next(ctx->op, &at, &id)) {
         const struct stream_id done = stream_read_id(&id);
         removed += pending_remove(kv, &stream, &group, &done);
     }
-    job_end_change(kv, &stream.opened);
-    job_tell_number(job, removed);
+    op_end_change(kv, &stream.opened);
+    op_reply_number(ctx, removed);
 }
 
 /* -- XCLAIM, XAUTOCLAIM ------------------------------------------------------------------------ */
@@ -229,20 +230,20 @@ static uint64_t work_to_claim(const struct kv_op *op, const struct stream *strea
 }
 
 /* The call begins with a key, a group and a consumer. */
-static bool begin_claim(struct kv *kv, const struct job *job, struct claim *claim)
+static bool begin_claim(struct kv *kv, const struct op_context *ctx, struct claim *claim)
 {
     struct kv_argument arguments[3];
 
-    job_arguments(job, arguments, 3);
-    stream_open(kv, job, &arguments[0], &claim->stream);
+    op_arguments(ctx, arguments, 3);
+    stream_open(kv, ctx, &arguments[0], &claim->stream);
     if (!group_find(&claim->stream, &arguments[1], &claim->group)) {
-        job_tell_error(job, KV_NO_GROUP);
+        op_reply_error(ctx, KV_NO_GROUP);
         return false;
     }
-    if (!work_take(kv, job, work_to_claim(job->op, &claim->stream, &claim->group)))
+    if (!work_take(kv, ctx, work_to_claim(ctx->op, &claim->stream, &claim->group)))
         return false;
-    (void)consumer_take(kv, job, &claim->stream, &claim->group, &arguments[2], &claim->consumer);
-    claim->now_ms = claim->since_ms = claim->consumer.seen_ms = stream_now(kv, job);
+    (void)consumer_take(kv, ctx, &claim->stream, &claim->group, &arguments[2], &claim->consumer);
+    claim->now_ms = claim->since_ms = claim->consumer.seen_ms = stream_now(kv, ctx);
     claim->times_1 = 0;
     claim->claimed = claim->gone = 0;
     return true;
@@ -251,11 +252,11 @@ static bool begin_claim(struct kv *kv, const struct job *job, struct claim *clai
 static void reserve_ids(struct kv *kv, struct claim *claim, uint32_t room)
 {
     claim->room = room;
-    claim->ids = (struct stream_id *)(void *)job_scratch(kv, room * sizeof *claim->ids);
+    claim->ids = (struct stream_id *)(void *)op_scratch(kv, room * sizeof *claim->ids);
 }
 
 /* An entry that has gone is not pending any more. */
-static void claim_entry(struct kv *kv, const struct job *job, struct claim *claim,
+static void claim_entry(struct kv *kv, const struct op_context *ctx, struct claim *claim,
                         const struct stream_id *id)
 {
     struct pending pending = { .times = 1 };
@@ -268,54 +269,54 @@ static void claim_entry(struct kv *kv, const struct job *job, struct claim *clai
         return;
     }
     const int64_t idle_ms = (int64_t)(claim->now_ms - pending.since_ms);
-    if (is_pending ? idle_ms < job->op->numbers[0] : !job_has(job, KV_FORCE))
+    if (is_pending ? idle_ms < ctx->op->numbers[0] : !op_has(ctx, KV_FORCE))
         return;
     pending.consumer = claim->consumer.number;
     pending.since_ms = claim->since_ms;
     pending.times =
-        claim->times_1 > 0 ? claim->times_1 - 1 : pending.times + !job_has(job, KV_ONLY_IDS);
+        claim->times_1 > 0 ? claim->times_1 - 1 : pending.times + !op_has(ctx, KV_ONLY_IDS);
     pending_set(kv, &claim->stream, &claim->group, id, &pending);
     claim->ids[claim->claimed++] = *id;
 }
 
-static void end_claim(struct kv *kv, const struct job *job, struct claim *claim)
+static void end_claim(struct kv *kv, const struct op_context *ctx, struct claim *claim)
 {
     struct kv_argument arguments[3];
     struct element entry;
 
-    job_arguments(job, arguments, 3);
+    op_arguments(ctx, arguments, 3);
     if (claim->claimed > 0)
         claim->consumer.active_ms_1 = claim->now_ms + 1;
     consumer_set(kv, &claim->stream, &claim->group, &arguments[2], &claim->consumer);
-    job_tell_array(job, claim->claimed);
+    op_reply_array(ctx, claim->claimed);
     for (uint32_t i = 0; i < claim->claimed; i++)
-        if (job_has(job, KV_ONLY_IDS))
-            stream_tell_id(job, &claim->ids[i]);
+        if (op_has(ctx, KV_ONLY_IDS))
+            stream_reply_id(ctx, &claim->ids[i]);
         else if (stream_find_entry(&claim->stream, &claim->ids[i], &entry))
-            stream_tell_entry(job, &claim->stream, &(struct stream_names){ 0 }, &entry);
+            stream_reply_entry(ctx, &claim->stream, &(struct stream_names){ 0 }, &entry);
 }
 
 static void release_claim(struct kv *kv, struct claim *claim)
 {
-    job_end_change(kv, &claim->stream.opened);
-    job_scratch_release(kv, (uint8_t *)claim->ids, claim->room * sizeof *claim->ids);
+    op_end_change(kv, &claim->stream.opened);
+    op_scratch_release(kv, (uint8_t *)claim->ids, claim->room * sizeof *claim->ids);
 }
 
 /* The fourth argument is when the entries count as delivered, 8 bytes, and an id up to which the
  * group has read at least. */
-void job_claim(struct kv *kv, const struct job *job)
+void op_claim(struct kv *kv, const struct op_context *ctx)
 {
     struct kv_argument arguments[4], argument;
     struct claim claim;
     size_t at = 0;
 
-    job_arguments(job, arguments, 4);
-    if (!begin_claim(kv, job, &claim))
+    op_arguments(ctx, arguments, 4);
+    if (!begin_claim(kv, ctx, &claim))
         return;
-    reserve_ids(kv, &claim, job->op->count - 4);
+    reserve_ids(kv, &claim, ctx->op->count - 4);
     const uint64_t time = bytes_load(arguments[3].bytes, 8);
-    const uint64_t since_ms = job_has(job, KV_AT_FROM_NOW) ? claim.now_ms - time : time;
-    if (job_has(job, KV_AT_FROM_NOW | KV_AT_UNIX) && since_ms <= claim.now_ms)
+    const uint64_t since_ms = op_has(ctx, KV_AT_FROM_NOW) ? claim.now_ms - time : time;
+    if (op_has(ctx, KV_AT_FROM_NOW | KV_AT_UNIX) && since_ms <= claim.now_ms)
         claim.since_ms = since_ms;
     const struct stream_id read =
         stream_read_id(&(struct kv_argument){ arguments[3].bytes + 8, 16 });
@@ -323,26 +324,26 @@ void job_claim(struct kv *kv, const struct job *job)
         claim.group.last = read;
         group_set(kv, &claim.stream, &arguments[1], &claim.group);
     }
-    claim.times_1 = (uint64_t)job->op->numbers[1];
-    for (uint32_t i = 0; kv_op_next(job->op, &at, &argument); i++) {
+    claim.times_1 = (uint64_t)ctx->op->numbers[1];
+    for (uint32_t i = 0; kv_op_next(ctx->op, &at, &argument); i++) {
         if (i < 4)
             continue;
         const struct stream_id id = stream_read_id(&argument);
-        claim_entry(kv, job, &claim, &id);
+        claim_entry(kv, ctx, &claim, &id);
     }
-    end_claim(kv, job, &claim);
+    end_claim(kv, ctx, &claim);
     release_claim(kv, &claim);
 }
 
-void job_claim_idle(struct kv *kv, const struct job *job)
+void op_claim_idle(struct kv *kv, const struct op_context *ctx)
 {
-    const uint64_t most = (uint64_t)job->op->numbers[1];
+    const uint64_t most = (uint64_t)ctx->op->numbers[1];
     struct kv_argument arguments[4]; /* key, group, consumer, the id to begin with */
     struct stream_id next = { 0, 0 };
     struct claim claim;
 
-    job_arguments(job, arguments, 4);
-    if (!begin_claim(kv, job, &claim))
+    op_arguments(ctx, arguments, 4);
+    if (!begin_claim(kv, ctx, &claim))
         return;
     const struct stream_id first = stream_read_id(&arguments[3]);
     const struct range pending = part_of(&claim.stream, STREAM_PENDING, claim.group.number);
@@ -353,18 +354,18 @@ void job_claim_idle(struct kv *kv, const struct job *job)
          looks > 0 && place < end && claim.claimed + claim.gone < claim.room; looks--) {
         const struct stream_id id = pending_at(&claim.stream, place);
         const uint32_t gone = claim.gone;
-        claim_entry(kv, job, &claim, &id);
+        claim_entry(kv, ctx, &claim, &id);
         end -= claim.gone - gone;
         place += claim.gone == gone;
     }
     if (place < end)
         next = pending_at(&claim.stream, place);
-    job_tell_array(job, 3);
-    stream_tell_id(job, &next);
-    end_claim(kv, job, &claim);
-    job_tell_array(job, claim.gone);
+    op_reply_array(ctx, 3);
+    stream_reply_id(ctx, &next);
+    end_claim(kv, ctx, &claim);
+    op_reply_array(ctx, claim.gone);
     for (uint32_t i = 1; i <= claim.gone; i++)
-        stream_tell_id(job, &claim.ids[claim.room - i]);
+        stream_reply_id(ctx, &claim.ids[claim.room - i]);
     release_claim(kv, &claim);
 }
 
@@ -420,31 +421,31 @@ static uint64_t told_by_pending(const struct stream *stream, uint64_t from, uint
     }
     if (most < count && most * longest < told)
         told = most * longest;
-    return told + count * 5 * JOB_ANSWER_BYTES;
+    return told + count * 5 * OP_REPLY_BYTES;
 }
 
 /* Writes under way may set the group back, or put another stream at the key. */
-static void cost_news(const struct estimate *estimate, const struct job *job,
+static void cost_news(const struct estimate *estimate, const struct op_context *ctx,
                       const struct reading *reading, bool has_group)
 {
     const struct stream *stream = &reading->stream;
     const uint32_t end = collection_count(&stream->opened.elements);
     const uint32_t from = has_group ? end - reading->news : stream_first(stream);
     const bool may_read = has_group || estimate->in_flight.longest > 0;
-    const uint64_t most = job->op->numbers[0] > 0 ? (uint64_t)job->op->numbers[0] : NEWS_MAX;
-    uint64_t count = may_read ? given(job, stream, from, end - from) : 0;
+    const uint64_t most = ctx->op->numbers[0] > 0 ? (uint64_t)ctx->op->numbers[0] : NEWS_MAX;
+    uint64_t count = may_read ? given(ctx, stream, from, end - from) : 0;
 
     stream_tells_entries(estimate, stream, (struct range){ from, count });
-    count += estimate->in_flight.collection / JOB_WEIGHT_BYTES;
+    count += estimate->in_flight.collection / OP_WEIGHT_BYTES;
     count = count < most ? count : most;
     gives(estimate, count);
-    if (!job_has(job, KV_NO_PENDING))
+    if (!op_has(ctx, KV_NO_PENDING))
         adds_pending(estimate, count);
 }
 
 /* What the consumer has got after an id, and as many entries as writes under way give to any: those
  * that the group reads next stand for them, or the last ones. */
-static void cost_again(const struct estimate *estimate, const struct job *job,
+static void cost_again(const struct estimate *estimate, const struct op_context *ctx,
                        struct reading *reading, bool has_group)
 {
     const struct stream *stream = &reading->stream;
@@ -457,7 +458,7 @@ static void cost_again(const struct estimate *estimate, const struct job *job,
         const uint64_t consumer = reading->consumer.number;
         const struct range owned = part_of(stream, STREAM_OWNED, consumer);
         const uint32_t from = pending_up_to(stream, STREAM_OWNED, consumer, &after);
-        count = at_most(job, owned.from + owned.size - from);
+        count = at_most(ctx, owned.from + owned.size - from);
         told = told_by_pending(stream, from, count, count);
     }
     if (estimate->in_flight.given > 0) {
@@ -465,7 +466,7 @@ static void cost_again(const struct estimate *estimate, const struct job *job,
         const uint64_t left = end - stream_up_to_id(stream, &after);
         const uint64_t news = has_group ? group_news(stream, &reading->group) : left;
         more.size =
-            at_most(job, estimate->in_flight.given < left ? estimate->in_flight.given : left);
+            at_most(ctx, estimate->in_flight.given < left ? estimate->in_flight.given : left);
         more.from = end - (news < more.size ? more.size : news < left ? news : left);
     }
     stream_tells_entries(estimate, stream, more);
@@ -475,20 +476,20 @@ static void cost_again(const struct estimate *estimate, const struct job *job,
 
 void cost_read_group(const struct estimate *estimate)
 {
-    const struct job job = { .op = estimate->op };
+    const struct op_context ctx = { .op = estimate->op };
     struct reading reading;
     bool has_group;
     size_t at = 0;
 
     while (!cost_is_too_long(estimate, 0) &&
-           next_reading(estimate->kv, &job, &at, &reading, &has_group)) {
-        estimate->cost->work += has_group ? count_given(&job, &reading) * WORK_CHANGE : 0;
-        estimate->cost->told += reading.key.size + JOB_ANSWER_BYTES;
+           next_reading(estimate->kv, &ctx, &at, &reading, &has_group)) {
+        estimate->cost->work += has_group ? count_given(&ctx, &reading) * WORK_CHANGE : 0;
+        estimate->cost->told += reading.key.size + OP_REPLY_BYTES;
         adds_consumer(estimate, &reading.stream, &reading.group_name, &reading.consumer_name);
         if (reading.after.size > 0)
-            cost_again(estimate, &job, &reading, has_group);
+            cost_again(estimate, &ctx, &reading, has_group);
         else
-            cost_news(estimate, &job, &reading, has_group);
+            cost_news(estimate, &ctx, &reading, has_group);
     }
 }
 
@@ -525,17 +526,17 @@ static void cost_claim_idle(const struct estimate *estimate, const struct stream
 void cost_claim(const struct estimate *estimate)
 {
     const bool looks = estimate->op->opcode == KV_OP_XAUTOCLAIM;
-    const struct job job = { .op = estimate->op };
+    const struct op_context ctx = { .op = estimate->op };
     struct kv_argument arguments[4], argument;
     struct element entry;
     struct stream stream;
     uint64_t told = 0;
     size_t at = 0;
 
-    job_arguments(&job, arguments, 4);
-    stream_open(estimate->kv, &job, &arguments[0], &stream);
+    op_arguments(&ctx, arguments, 4);
+    stream_open(estimate->kv, &ctx, &arguments[0], &stream);
     adds_consumer(estimate, &stream, &arguments[1], &arguments[2]);
-    if (!looks && job_has(&job, KV_FORCE))
+    if (!looks && op_has(&ctx, KV_FORCE))
         adds_pending(estimate, estimate->op->count - 4);
     if (looks)
         cost_claim_idle(estimate, &stream, arguments);

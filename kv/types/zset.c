@@ -5,7 +5,7 @@
 #include "kv/op/context.h"
 #include "kv/op/work.h"
 
-double job_read_score(const struct kv_argument *argument)
+double op_read_score(const struct kv_argument *argument)
 {
     const uint64_t bits = bytes_load(argument->bytes, 8);
     double score;
@@ -14,46 +14,47 @@ double job_read_score(const struct kv_argument *argument)
     return score;
 }
 
-bool job_is_score(const struct kv_argument *argument)
+bool op_is_score(const struct kv_argument *argument)
 {
-    return argument->size >= 8 && job_read_score(argument) == job_read_score(argument); /* no NaN */
+    return argument->size >= 8 && op_read_score(argument) == op_read_score(argument); /* no NaN */
 }
 
-void job_tell_score(const struct job *job, double score, enum kv_form form)
+void op_reply_score(const struct op_context *ctx, double score, enum kv_form form)
 {
     int64_t bits;
 
     memcpy(&bits, &score, sizeof bits);
-    job_tell_answer(job, &(struct kv_answer){ KV_ANSWER_SCORE, .form = form, .number = bits });
+    op_reply(ctx, &(struct kv_reply){ KV_REPLY_SCORE, .form = form, .number = bits });
 }
 
-static void tell_name(const struct job *job, const struct element *member)
+static void tell_name(const struct op_context *ctx, const struct element *member)
 {
-    job_tell_bytes(job, member->name.bytes, member->name.size);
+    op_reply_bytes(ctx, member->name.bytes, member->name.size);
 }
 
-static void tell_pair(const struct job *job, const struct element *member, enum kv_answer_type type)
+static void tell_pair(const struct op_context *ctx, const struct element *member,
+                      enum kv_reply_type type)
 {
-    if (type != KV_ANSWER_OK)
-        job_tell_answer(job, &(struct kv_answer){ type, .number = 2 });
-    tell_name(job, member);
-    job_tell_score(job, member->score, KV_FORM_DOUBLE);
+    if (type != KV_REPLY_OK)
+        op_reply(ctx, &(struct kv_reply){ type, .number = 2 });
+    tell_name(ctx, member);
+    op_reply_score(ctx, member->score, KV_FORM_DOUBLE);
 }
 
 /* -- Adding ------------------------------------------------------------------------------------ */
 
 /* Whether the call wants this change; `old` is NULL if there is no such member. */
-static bool is_wanted(const struct job *job, const struct element *old, double score)
+static bool is_wanted(const struct op_context *ctx, const struct element *old, double score)
 {
     if (old == NULL)
-        return !job_has(job, KV_IF_PRESENT);
-    return !job_has(job, KV_IF_ABSENT) && !(job_has(job, KV_IF_LATER) && score <= old->score) &&
-           !(job_has(job, KV_IF_EARLIER) && score >= old->score);
+        return !op_has(ctx, KV_IF_PRESENT);
+    return !op_has(ctx, KV_IF_ABSENT) && !(op_has(ctx, KV_IF_LATER) && score <= old->score) &&
+           !(op_has(ctx, KV_IF_EARLIER) && score >= old->score);
 }
 
-void job_put_members(struct kv *kv, const struct job *job)
+void op_put_members(struct kv *kv, const struct op_context *ctx)
 {
-    const bool adds = job_has(job, KV_ADD_SCORE);
+    const bool adds = op_has(ctx, KV_ADD_SCORE);
     struct element member = { 0 };
     struct lookup lookup;
     const struct element *old = &lookup.old;
@@ -62,33 +63,33 @@ void job_put_members(struct kv *kv, const struct job *job)
     struct opened set;
     size_t at = 0;
 
-    if (job_has_too_long(job))
+    if (op_has_too_long(ctx))
         return;
-    job_open(kv, job, &set);
-    if (!job_expires_new(kv, job, &set))
+    op_open(kv, ctx, &set);
+    if (!op_expires_new(kv, ctx, &set))
         return;
-    (void)kv_op_next(job->op, &at, &score); /* the key */
-    while (kv_op_next(job->op, &at, &score) && kv_op_next(job->op, &at, &member.name)) {
+    (void)kv_op_next(ctx->op, &at, &score); /* the key */
+    while (kv_op_next(ctx->op, &at, &score) && kv_op_next(ctx->op, &at, &member.name)) {
         const bool exists = collection_look_up(&set.elements, &member.name, &lookup);
-        member.score = job_read_score(&score) + (adds && exists ? old->score : 0);
-        if (member.score != member.score && !job_has(job, KV_IF_ABSENT)) {
-            job_tell_error(job, KV_NOT_A_SCORE);
+        member.score = op_read_score(&score) + (adds && exists ? old->score : 0);
+        if (member.score != member.score && !op_has(ctx, KV_IF_ABSENT)) {
+            op_reply_error(ctx, KV_NOT_A_SCORE);
             return;
         }
-        const bool changes = is_wanted(job, exists ? old : NULL, member.score);
+        const bool changes = is_wanted(ctx, exists ? old : NULL, member.score);
         if (adds && changes)
-            job_tell_score(job, member.score, KV_FORM_DOUBLE);
+            op_reply_score(ctx, member.score, KV_FORM_DOUBLE);
         else if (adds)
-            job_tell(job, KV_ANSWER_NULL);
+            op_reply_plain(ctx, KV_REPLY_NULL);
         if (!changes || (exists && old->score == member.score))
             continue;
-        job_put_there(kv, &set, &lookup, &member);
+        op_put_there(kv, &set, &lookup, &member);
         added += !exists;
         changed++;
     }
-    job_end_change(kv, &set);
+    op_end_change(kv, &set);
     if (!adds)
-        job_tell_number(job, job_has(job, KV_COUNT_CHANGED) ? changed : added);
+        op_reply_number(ctx, op_has(ctx, KV_COUNT_CHANGED) ? changed : added);
 }
 
 /* -- Ranges ------------------------------------------------------------------------------------ */
@@ -119,13 +120,13 @@ static uint32_t before_name(const struct collection *set, const struct kv_argume
 /* How many members are before a bound: of a score, that and whether to leave it out; of a name, one
  * of "-", "+", "[" and "(", and the name. `is_end`: what the bound names is before it, unless it is
  * left out. */
-static uint32_t before(const struct job *job, const struct collection *set,
+static uint32_t before(const struct op_context *ctx, const struct collection *set,
                        const struct kv_argument *argument, bool is_end)
 {
     struct bound bound = { .is_after = is_end };
 
-    if (job_has(job, KV_BY_SCORE)) {
-        bound.score = job_read_score(argument);
+    if (op_has(ctx, KV_BY_SCORE)) {
+        bound.score = op_read_score(argument);
         bound.is_after ^= argument->bytes[8] != 0;
         return collection_before(set, &bound);
     }
@@ -138,92 +139,93 @@ static uint32_t before(const struct job *job, const struct collection *set,
 /* The places that the call's last two arguments enclose, less what its numbers leave out: how many
  * at first, and how many after so many (negative: none). Without KV_BY_SCORE and KV_BY_NAME, the
  * numbers are ranks. */
-struct range job_members(const struct job *job, const struct collection *set)
+struct range op_members(const struct op_context *ctx, const struct collection *set)
 {
-    const bool is_down = job_has(job, KV_AT_RIGHT);
+    const bool is_down = op_has(ctx, KV_AT_RIGHT);
     const uint32_t count = collection_count(set);
     struct kv_argument bounds[2] = { { NULL, 0 } }, next;
     size_t at = 0;
 
-    if (!job_has(job, KV_BY_SCORE | KV_BY_NAME)) {
-        struct range range = job_places(job->op, count);
+    if (!op_has(ctx, KV_BY_SCORE | KV_BY_NAME)) {
+        struct range range = op_index_range(ctx->op, count);
         if (is_down)
             range.from = count - range.from - range.size;
         return range;
     }
-    while (kv_op_next(job->op, &at, &next)) {
+    while (kv_op_next(ctx->op, &at, &next)) {
         bounds[0] = bounds[1];
         bounds[1] = next;
     }
-    const uint32_t from = before(job, set, &bounds[is_down], false);
-    const uint32_t to = before(job, set, &bounds[!is_down], true);
+    const uint32_t from = before(ctx, set, &bounds[is_down], false);
+    const uint32_t to = before(ctx, set, &bounds[!is_down], true);
     const uint64_t all = to > from ? to - from : 0;
-    const uint64_t skipped = (uint64_t)job->op->numbers[0];
+    const uint64_t skipped = (uint64_t)ctx->op->numbers[0];
     const uint64_t left = skipped < all ? all - skipped : 0;
-    const int64_t wanted = job->op->numbers[1];
+    const int64_t wanted = ctx->op->numbers[1];
     const uint64_t size = wanted >= 0 && (uint64_t)wanted < left ? (uint64_t)wanted : left;
     return (struct range){ is_down ? from + left - size : from + all - left, size };
 }
 
-void job_count_members(const struct kv *kv, const struct job *job)
+void op_count_members(const struct kv *kv, const struct op_context *ctx)
 {
     struct opened set;
 
-    job_open(kv, job, &set);
-    job_tell_number(job, (int64_t)job_members(job, &set.elements).size);
+    op_open(kv, ctx, &set);
+    op_reply_number(ctx, (int64_t)op_members(ctx, &set.elements).size);
 }
 
 /* Tells the members in a range: with their scores, if the call wants them. */
-static void tell_members(const struct job *job, const struct collection *set, struct range range)
+static void tell_members(const struct op_context *ctx, const struct collection *set,
+                         struct range range)
 {
-    const bool with_scores = job_has(job, KV_WITH_VALUES);
+    const bool with_scores = op_has(ctx, KV_WITH_VALUES);
     struct element member;
     struct walk walk;
 
-    job_tell_answer(job, &(struct kv_answer){ with_scores ? KV_ANSWER_PAIRS : KV_ANSWER_ARRAY,
-                                              .number = (int64_t)range.size });
+    op_reply(ctx, &(struct kv_reply){ with_scores ? KV_REPLY_PAIRS : KV_REPLY_ARRAY,
+                                      .number = (int64_t)range.size });
     collection_walk(&walk, set, (uint32_t)range.from, (uint32_t)range.size,
-                    job_has(job, KV_AT_RIGHT));
+                    op_has(ctx, KV_AT_RIGHT));
     while (collection_next(&walk, &member))
         if (with_scores)
-            tell_pair(job, &member, KV_ANSWER_PAIR);
+            tell_pair(ctx, &member, KV_REPLY_PAIR);
         else
-            tell_name(job, &member);
+            tell_name(ctx, &member);
 }
 
-void job_tell_scored(const struct job *job, const struct collection *set)
+void op_reply_scored(const struct op_context *ctx, const struct collection *set)
 {
-    tell_members(job, set, (struct range){ 0, collection_count(set) });
+    tell_members(ctx, set, (struct range){ 0, collection_count(set) });
 }
 
-void job_get_members(const struct kv *kv, const struct job *job)
+void op_get_members(const struct kv *kv, const struct op_context *ctx)
 {
     struct opened set;
 
-    job_open(kv, job, &set);
-    tell_members(job, &set.elements, job_members(job, &set.elements));
+    op_open(kv, ctx, &set);
+    tell_members(ctx, &set.elements, op_members(ctx, &set.elements));
 }
 
 static void cut(struct kv *kv, struct opened *set, struct range range)
 {
     if (range.size > 0) {
-        job_begin_change(kv, set);
+        op_begin_change(kv, set);
         collection_cut(&set->elements, (uint32_t)range.from, (uint32_t)range.size);
     }
-    job_end_change(kv, set);
+    op_end_change(kv, set);
 }
 
-void job_remove_members(struct kv *kv, const struct job *job)
+void op_remove_members(struct kv *kv, const struct op_context *ctx)
 {
     struct opened set;
 
-    job_open(kv, job, &set);
-    const struct range range = job_members(job, &set.elements);
+    op_open(kv, ctx, &set);
+    const struct range range = op_members(ctx, &set.elements);
     cut(kv, &set, range);
-    job_tell_number(job, (int64_t)range.size);
+    op_reply_number(ctx, (int64_t)range.size);
 }
 
-static bool copy_range(const struct kv *kv, const struct job *job, uint32_t first,
+static bool copy_range(const struct kv *kv, const struct op_context *ctx, uint32_t first,
                        struct collection *result)
 {
     struct kv_argument keys[2];
@@ -232,16 +234,16 @@ static bool copy_range(const struct kv *kv, const struct job *job, uint32_t firs
     struct opened set;
     struct walk walk;
 
-    job_arguments(job, keys, 2);
-    job_open_key(kv, job, &keys[first], &set);
-    const struct range range = job_members(job, &set.elements);
+    op_arguments(ctx, keys, 2);
+    op_open_key(kv, ctx, &keys[first], &set);
+    const struct range range = op_members(ctx, &set.elements);
     const uint32_t from = (uint32_t)range.from, to = (uint32_t)(range.from + range.size);
     const struct members_room room = { range.size,
                                        collection_bytes_before(&set.elements, to) -
                                            collection_bytes_before(&set.elements, from) };
-    if (!work_take(kv, job, work_to_build(room.count, room.bytes)))
+    if (!work_take(kv, ctx, work_to_build(room.count, room.bytes)))
         return false;
-    members_start(&members, kv->items.pages, KV_TYPE_SORTED_SET, &room);
+    members_start(&members, kv->items.pages, KV_TYPE_ZSET, &room);
     collection_walk(&walk, &set.elements, from, (uint32_t)range.size, false);
     while (collection_next(&walk, &member))
         members_add(&members, &member);
@@ -250,86 +252,87 @@ static bool copy_range(const struct kv *kv, const struct job *job, uint32_t firs
 }
 
 /* The first key gets what the second one has in the range. */
-void job_store_members(struct kv *kv, const struct job *job)
+void op_store_members(struct kv *kv, const struct op_context *ctx)
 {
-    job_store_result(kv, job, copy_range);
+    op_store_result(kv, ctx, copy_range);
 }
 
-void job_rank(const struct kv *kv, const struct job *job)
+void op_rank(const struct kv *kv, const struct op_context *ctx)
 {
     struct kv_argument arguments[2]; /* key, member */
     struct element member;
     struct opened set;
 
-    job_arguments(job, arguments, 2);
-    job_open(kv, job, &set);
+    op_arguments(ctx, arguments, 2);
+    op_open(kv, ctx, &set);
     if (!collection_get(&set.elements, &arguments[1], &member)) {
-        job_tell(job, KV_ANSWER_NULL);
+        op_reply_plain(ctx, KV_REPLY_NULL);
         return;
     }
     const struct bound bound = { member.score, &arguments[1], false };
     const uint32_t rank = collection_before(&set.elements, &bound);
-    job_tell_number(job,
-                    job_has(job, KV_AT_RIGHT) ? collection_count(&set.elements) - 1 - rank : rank);
+    op_reply_number(ctx,
+                    op_has(ctx, KV_AT_RIGHT) ? collection_count(&set.elements) - 1 - rank : rank);
 }
 
 /* -- Popping ----------------------------------------------------------------------------------- */
 
-static struct range ends(const struct job *job, const struct collection *set)
+static struct range ends(const struct op_context *ctx, const struct collection *set)
 {
     const uint32_t count = collection_count(set);
-    const int64_t wanted = job_wanted(job->op);
+    const int64_t wanted = op_count_given(ctx->op);
     const uint32_t size = wanted < count ? (uint32_t)wanted : count;
 
-    return (struct range){ job_has(job, KV_AT_RIGHT) ? count - size : 0, size };
+    return (struct range){ op_has(ctx, KV_AT_RIGHT) ? count - size : 0, size };
 }
 
 /* Tells the members in pairs of this type, and removes them. */
-static void pop(struct kv *kv, const struct job *job, struct opened *set, enum kv_answer_type type)
+static void pop(struct kv *kv, const struct op_context *ctx, struct opened *set,
+                enum kv_reply_type type)
 {
-    const struct range range = ends(job, &set->elements);
+    const struct range range = ends(ctx, &set->elements);
     struct element member;
     struct walk walk;
 
     collection_walk(&walk, &set->elements, (uint32_t)range.from, (uint32_t)range.size,
-                    job_has(job, KV_AT_RIGHT));
+                    op_has(ctx, KV_AT_RIGHT));
     while (collection_next(&walk, &member))
-        tell_pair(job, &member, type);
+        tell_pair(ctx, &member, type);
     cut(kv, set, range);
 }
 
 /* Without a number of members there is one array of both. */
-void job_pop_scored(struct kv *kv, const struct job *job)
+void op_pop_scored(struct kv *kv, const struct op_context *ctx)
 {
-    const bool has_count = job_has(job, KV_TO_GIVEN);
+    const bool has_count = op_has(ctx, KV_TO_GIVEN);
     struct opened set;
 
-    job_open(kv, job, &set);
-    const uint32_t size = (uint32_t)ends(job, &set.elements).size;
+    op_open(kv, ctx, &set);
+    const uint32_t size = (uint32_t)ends(ctx, &set.elements).size;
     if (has_count)
-        job_tell_answer(job, &(struct kv_answer){ KV_ANSWER_PAIRS, .number = size });
+        op_reply(ctx, &(struct kv_reply){ KV_REPLY_PAIRS, .number = size });
     else
-        job_tell_array(job, 2 * size);
-    pop(kv, job, &set, has_count ? KV_ANSWER_PAIR : KV_ANSWER_OK);
+        op_reply_array(ctx, 2 * size);
+    pop(kv, ctx, &set, has_count ? KV_REPLY_PAIR : KV_REPLY_OK);
 }
 
-void job_pop_scored_any(struct kv *kv, const struct job *job)
+void op_pop_scored_any(struct kv *kv, const struct op_context *ctx)
 {
-    const bool has_count = job_has(job, KV_TO_GIVEN);
+    const bool has_count = op_has(ctx, KV_TO_GIVEN);
     struct kv_argument key;
     struct opened set;
     size_t at = 0;
 
-    while (kv_op_next(job->op, &at, &key)) {
-        job_open_key(kv, job, &key, &set);
+    while (kv_op_next(ctx->op, &at, &key)) {
+        op_open_key(kv, ctx, &key, &set);
         if (collection_count(&set.elements) == 0)
             continue;
-        job_tell_array(job, has_count ? 2 : 3);
-        job_tell_bytes(job, key.bytes, key.size);
+        op_reply_array(ctx, has_count ? 2 : 3);
+        op_reply_bytes(ctx, key.bytes, key.size);
         if (has_count)
-            job_tell_array(job, (uint32_t)ends(job, &set.elements).size);
-        pop(kv, job, &set, has_count ? KV_ANSWER_ARRAY : KV_ANSWER_OK);
+            op_reply_array(ctx, (uint32_t)ends(ctx, &set.elements).size);
+        pop(kv, ctx, &set, has_count ? KV_REPLY_ARRAY : KV_REPLY_OK);
         return;
     }
-    job_tell(job, KV_ANSWER_NULL_ARRAY);
+    op_reply_plain(ctx, KV_REPLY_NULL_ARRAY);
 }

@@ -143,7 +143,7 @@ struct kv_event;
 void clients_tell_event(struct clients *clients, const struct kv_event *event);
 bool clients_want_events(const struct clients *clients);
 /* Replaces the answer to PUBLISH (KV_FORM_SUBSCRIBERS) by the number of subscribers at this node. */
-void clients_count_subscribers(const struct clients *clients, struct kv_answer *answer);
+void clients_count_subscribers(const struct clients *clients, struct kv_reply *answer);
 /* Adds the subscribers at this node. Ignores names that do not fit in `size`. */
 void clients_add_audience(const struct clients *clients, struct client_audience *audience);
 /* Closes all connections that have subscriptions, because they would miss messages. */

@@ -159,7 +159,7 @@ struct clients {
     uint32_t operator_count, frozen_count;
 
     /* Pieces of the current answer, if it can only be sent as a whole. */
-    struct kv_answer pieces[TEXT_PIECES_MAX];
+    struct kv_reply pieces[TEXT_PIECES_MAX];
     uint32_t piece_count;
 
     const struct client *parsing; /* the connection whose input is in use */
@@ -251,8 +251,8 @@ void client_put_reply(struct client *client, const struct reply *reply);
 void client_put(struct client *client, const void *bytes, size_t size);
 /* Adds the bytes of a value, without a copy if it has a keeper. client_put_value() also adds a line
  * end. */
-void client_put_bytes(struct client *client, const struct kv_answer *value);
-void client_put_value(struct client *client, const struct kv_answer *value);
+void client_put_bytes(struct client *client, const struct kv_reply *value);
+void client_put_value(struct client *client, const struct kv_reply *value);
 /* Returns this many of client->reserved_bytes for use by others. */
 void client_release_reserved(struct client *client, uint64_t bytes);
 

@@ -103,16 +103,16 @@ enum relay_status relay_decode_request(const uint8_t *bytes, size_t size, struct
 
 /* -- Answers ----------------------------------------------------------------------------------- */
 
-void relay_encode_piece(const struct relay_piece *piece, uint8_t *head, struct kv_answer *bytes)
+void relay_encode_piece(const struct relay_piece *piece, uint8_t *head, struct kv_reply *bytes)
 {
     const struct reply *reply = &piece->reply;
-    const struct kv_answer *answer = &piece->answer;
+    const struct kv_reply *answer = &piece->answer;
     bool is_reply = piece->kind == RELAY_REPLY;
 
     *bytes = *answer;
     if (reply->text != NULL)
-        *bytes = (struct kv_answer){ .bytes = (const uint8_t *)reply->text,
-                                     .size = (uint32_t)strlen(reply->text) + 1 };
+        *bytes = (struct kv_reply){ .bytes = (const uint8_t *)reply->text,
+                                    .size = (uint32_t)strlen(reply->text) + 1 };
     head[0] = (uint8_t)piece->kind;
     head[1] = (uint8_t)(is_reply ? (int)reply->type : (int)answer->type);
     head[2] = (uint8_t)(is_reply ? (int)reply->error : (int)answer->error);
@@ -151,14 +151,14 @@ enum relay_status relay_decode_piece(const uint8_t *bytes, size_t size, struct r
     piece->kind = (enum relay_kind)bytes[0];
     if (piece->kind == RELAY_REPLY)
         return read_reply(bytes, more, piece) ? RELAY_WHOLE : RELAY_BROKEN;
-    piece->answer = (struct kv_answer){
-        .type = (enum kv_answer_type)bytes[1],
+    piece->answer = (struct kv_reply){
+        .type = (enum kv_reply_type)bytes[1],
         .error = (enum kv_error)bytes[2],
         .form = bytes[3] <= KV_FORM_SUBSCRIBERS ? (enum kv_form)bytes[3] : KV_FORM_PLAIN,
         .number = (int64_t)load_u64(bytes + 8),
         .bytes = bytes + RELAY_PIECE_SIZE,
         .size = more,
     };
-    bool is_known = piece->answer.type <= KV_ANSWER_STREAM && piece->answer.error < KV_ERROR_COUNT;
+    bool is_known = piece->answer.type <= KV_REPLY_STREAM && piece->answer.error < KV_ERROR_COUNT;
     return is_known ? RELAY_WHOLE : RELAY_BROKEN;
 }

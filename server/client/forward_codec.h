@@ -1,6 +1,6 @@
 /* Requests that a node forwards for its clients, and the answers: the content of a stream between
  * two nodes (server/peer/stream.h). Pure functions over bytes. The numbers of enum reply_error and
- * kv_answer_type are sent too.
+ * kv_reply_type are sent too.
  *
  *     request                                    piece of an answer
  *     0      4    size, this header included      0      1    kind: enum relay_kind
@@ -54,11 +54,11 @@ enum relay_kind {
 
 struct relay_piece {
     enum relay_kind kind;
-    struct kv_answer answer;
+    struct kv_reply answer;
     struct reply reply;
 };
 
 /* Writes the header, RELAY_PIECE_SIZE bytes. `bytes` is set to what must follow it. */
-void relay_encode_piece(const struct relay_piece *piece, uint8_t *head, struct kv_answer *bytes);
+void relay_encode_piece(const struct relay_piece *piece, uint8_t *head, struct kv_reply *bytes);
 enum relay_status relay_decode_piece(const uint8_t *bytes, size_t size, struct relay_piece *piece,
                                      size_t *size_needed);

@@ -118,7 +118,7 @@ static void put_text(struct client *client, const struct text_printed *printed)
         client_put_value(client, printed->value);
 }
 
-void client_put_bytes(struct client *client, const struct kv_answer *value)
+void client_put_bytes(struct client *client, const struct kv_reply *value)
 {
     if (value->keeper != NULL) {
         put_shared(client, value->bytes, value->size, value->keeper);
@@ -130,7 +130,7 @@ void client_put_bytes(struct client *client, const struct kv_answer *value)
     }
 }
 
-void client_put_value(struct client *client, const struct kv_answer *value)
+void client_put_value(struct client *client, const struct kv_reply *value)
 {
     client_put_bytes(client, value);
     client_put(client, "\r\n", 2);
@@ -139,7 +139,7 @@ void client_put_value(struct client *client, const struct kv_answer *value)
 static void put_piece(struct client *client, const struct relay_piece *piece)
 {
     uint8_t head[RELAY_PIECE_SIZE];
-    struct kv_answer bytes;
+    struct kv_reply bytes;
 
     steps_add(&client->clients->owner.steps);
     relay_encode_piece(piece, head, &bytes);
@@ -211,20 +211,20 @@ void client_put_reply(struct client *client, const struct reply *reply)
 }
 
 /* What to send instead of a value that is too large. It may be from a node with higher limits. */
-static const struct kv_answer too_large = {
-    .type = KV_ANSWER_REFUSAL,
+static const struct kv_reply too_large = {
+    .type = KV_REPLY_ERROR_TEXT,
     .bytes = (const uint8_t *)TEXT_TOO_LARGE,
     .size = sizeof TEXT_TOO_LARGE - 1,
 };
 
-static bool fits(const struct client *client, const struct kv_answer *answer)
+static bool fits(const struct client *client, const struct kv_reply *answer)
 {
     return answer->size + OUTPUT_MARGIN <= client->clients->memory_max;
 }
 
 /* Collects all pieces of an answer before it is sent. A reply of the text protocol begins with
  * facts that may come last. */
-static void collect(void *context, const struct kv_answer *answer)
+static void collect(void *context, const struct kv_reply *answer)
 {
     struct client *client = context;
     struct clients *clients = client->clients;
@@ -234,23 +234,23 @@ static void collect(void *context, const struct kv_answer *answer)
 }
 
 /* How many answers the piece announces as its parts. */
-static uint64_t parts_of(const struct kv_answer *answer)
+static uint64_t parts_of(const struct kv_reply *answer)
 {
     switch (answer->type) {
-    case KV_ANSWER_MAP:
+    case KV_REPLY_MAP:
         return 2 * (uint64_t)answer->number;
-    case KV_ANSWER_ARRAY:
-    case KV_ANSWER_PAIRS:
-    case KV_ANSWER_PAIR:
-    case KV_ANSWER_STREAMS:
-    case KV_ANSWER_STREAM:
+    case KV_REPLY_ARRAY:
+    case KV_REPLY_PAIRS:
+    case KV_REPLY_PAIR:
+    case KV_REPLY_STREAMS:
+    case KV_REPLY_STREAM:
         return (uint64_t)answer->number;
     default:
         return 0;
     }
 }
 
-static void tell(void *context, const struct kv_answer *answer)
+static void tell(void *context, const struct kv_reply *answer)
 {
     struct client *client = context;
 

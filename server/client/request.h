@@ -104,6 +104,6 @@ struct reply {
     enum reply_error error;
     uint64_t version;
     uint64_t ttl_ms; /* the remaining time; 0: never expires */
-    const struct kv_answer *value;
+    const struct kv_reply *value;
     const char *text;
 };

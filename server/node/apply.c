@@ -64,7 +64,7 @@ void node_limit_store(struct node *node)
 {
     const struct kv_limits limits = {
         .is_level_5 = node->identity.feature_level >= ENTRY_LEVEL_0_3,
-        .answer_max = node_answer_max(node),
+        .reply_max = node_reply_max(node),
     };
 
     if (node->kv != NULL)
@@ -399,7 +399,7 @@ void node_expire(struct node *node)
     uint64_t next = next_time_ms(node);
     bool is_due = next != 0 && next <= log_clock_ms(&node->clock, node->now_ns);
     bool all_applied = node->applied_index == node->raft.last_index;
-    if (is_due || (all_applied && kv_has_dead(node->kv)))
+    if (is_due || (all_applied && kv_has_expired(node->kv)))
         node_move_clock(node);
 }
 

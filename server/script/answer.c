@@ -7,10 +7,10 @@
 #include "server/client/forward_codec.h"
 #include "server/client/redis/resp.h"
 
-void answer_put(struct buffer *answer, const struct kv_answer *piece)
+void answer_put(struct buffer *answer, const struct kv_reply *piece)
 {
     const struct relay_piece relayed = { .kind = RELAY_PIECE, .answer = *piece };
-    struct kv_answer bytes;
+    struct kv_reply bytes;
 
     if (!buffer_reserve(answer, RELAY_PIECE_SIZE + (size_t)piece->size))
         abort();
@@ -21,8 +21,8 @@ void answer_put(struct buffer *answer, const struct kv_answer *piece)
 
 void answer_put_error(struct buffer *answer, const char *text)
 {
-    const struct kv_answer error = {
-        .type = KV_ANSWER_REFUSAL,
+    const struct kv_reply error = {
+        .type = KV_REPLY_ERROR_TEXT,
         .bytes = (const uint8_t *)text,
         .size = (uint32_t)strnlen(text, RESP_HEAD_MAX),
     };
@@ -30,7 +30,7 @@ void answer_put_error(struct buffer *answer, const char *text)
     answer_put(answer, &error);
 }
 
-size_t answer_piece(const uint8_t *bytes, size_t size, struct kv_answer *piece)
+size_t answer_piece(const uint8_t *bytes, size_t size, struct kv_reply *piece)
 {
     struct relay_piece relayed;
     size_t taken;
@@ -44,7 +44,7 @@ size_t answer_piece(const uint8_t *bytes, size_t size, struct kv_answer *piece)
 
 void answer_tell(const uint8_t *bytes, size_t size, const struct kv_listener *listener)
 {
-    struct kv_answer piece;
+    struct kv_reply piece;
 
     for (size_t at = 0; at < size;) {
         at += answer_piece(bytes + at, size - at, &piece);

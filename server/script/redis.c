@@ -28,7 +28,7 @@ static void push_field(lua_State *lua, const char *name, const char *text, size_
 }
 
 /* With the text that a client would read. */
-static void push_error(lua_State *lua, const struct kv_answer *piece)
+static void push_error(lua_State *lua, const struct kv_reply *piece)
 {
     struct resp_printed printed;
 
@@ -51,13 +51,13 @@ static size_t push_array(lua_State *lua, const uint8_t *bytes, size_t size, int6
     return used;
 }
 
-/* Pushes pairs of answers: as { map = { … } } in RESP 3. Those of KV_ANSWER_STREAMS have heads. */
+/* Pushes pairs of answers: as { map = { … } } in RESP 3. Those of KV_REPLY_STREAMS have heads. */
 static size_t push_map(lua_State *lua, const uint8_t *bytes, size_t size,
-                       const struct kv_answer *map)
+                       const struct kv_reply *map)
 {
-    const bool has_heads = map->type == KV_ANSWER_STREAMS;
+    const bool has_heads = map->type == KV_REPLY_STREAMS;
     const int64_t count = map->number;
-    struct kv_answer head;
+    struct kv_reply head;
     size_t used = 0;
 
     if (script_of(lua)->version == 2)
@@ -77,7 +77,7 @@ static size_t push_map(lua_State *lua, const uint8_t *bytes, size_t size,
 /* Pushes arrays of two answers. In RESP 2 all of them are in one table. */
 static size_t push_pairs(lua_State *lua, const uint8_t *bytes, size_t size, int64_t count)
 {
-    struct kv_answer pair;
+    struct kv_reply pair;
     size_t used = 0;
 
     if (script_of(lua)->version == 3)
@@ -109,7 +109,7 @@ static size_t push_set(lua_State *lua, const uint8_t *bytes, size_t size, int64_
     return used;
 }
 
-static void push_score(lua_State *lua, const struct kv_answer *piece)
+static void push_score(lua_State *lua, const struct kv_reply *piece)
 {
     char text[RESP_SCORE_MAX];
     lua_Number score;
@@ -126,52 +126,52 @@ static void push_score(lua_State *lua, const struct kv_answer *piece)
 /* Returns the size of the answer at the front of `bytes`. */
 static size_t push_answer(lua_State *lua, const uint8_t *bytes, size_t size)
 {
-    struct kv_answer piece;
+    struct kv_reply piece;
     size_t used = answer_piece(bytes, size, &piece);
     const char *text = (const char *)piece.bytes;
 
     luaL_checkstack(lua, 4, "too many answers within answers");
     switch (piece.type) {
-    case KV_ANSWER_OK:
+    case KV_REPLY_OK:
         push_field(lua, "ok", "OK", 2);
         break;
-    case KV_ANSWER_WORD:
+    case KV_REPLY_STATUS:
         push_field(lua, "ok", text, piece.size);
         break;
-    case KV_ANSWER_NULL:
-    case KV_ANSWER_NULL_ARRAY:
+    case KV_REPLY_NULL:
+    case KV_REPLY_NULL_ARRAY:
         if (script_of(lua)->version == 2)
             lua_pushboolean(lua, false);
         else
             lua_pushnil(lua);
         break;
-    case KV_ANSWER_NUMBER:
+    case KV_REPLY_NUMBER:
         lua_pushnumber(lua, (lua_Number)piece.number);
         break;
-    case KV_ANSWER_BYTES:
+    case KV_REPLY_BYTES:
         script_count(lua, script_steps_to_find(piece.size) + piece.size / SCRIPT_BYTES_A_STEP);
         lua_pushlstring(lua, text, piece.size);
         break;
-    case KV_ANSWER_ARRAY:
-    case KV_ANSWER_PAIR:
-    case KV_ANSWER_STREAM:
+    case KV_REPLY_ARRAY:
+    case KV_REPLY_PAIR:
+    case KV_REPLY_STREAM:
         if (piece.form == KV_FORM_SET)
             used += push_set(lua, bytes + used, size - used, piece.number);
         else
             used += push_array(lua, bytes + used, size - used, piece.number);
         break;
-    case KV_ANSWER_MAP:
-    case KV_ANSWER_STREAMS:
+    case KV_REPLY_MAP:
+    case KV_REPLY_STREAMS:
         used += push_map(lua, bytes + used, size - used, &piece);
         break;
-    case KV_ANSWER_SCORE:
+    case KV_REPLY_SCORE:
         push_score(lua, &piece);
         break;
-    case KV_ANSWER_PAIRS:
+    case KV_REPLY_PAIRS:
         used += push_pairs(lua, bytes + used, size - used, piece.number);
         break;
-    case KV_ANSWER_ERROR:
-    case KV_ANSWER_REFUSAL:
+    case KV_REPLY_ERROR:
+    case KV_REPLY_ERROR_TEXT:
         push_error(lua, &piece);
         break;
     }
@@ -180,15 +180,15 @@ static size_t push_answer(lua_State *lua, const uint8_t *bytes, size_t size)
 
 /* -- From Lua to answers ----------------------------------------------------------------------- */
 
-static void put_type(struct buffer *answer, enum kv_answer_type type)
+static void put_type(struct buffer *answer, enum kv_reply_type type)
 {
-    answer_put(answer, &(struct kv_answer){ .type = type });
+    answer_put(answer, &(struct kv_reply){ .type = type });
 }
 
 static void put_number(struct buffer *answer, int64_t number, enum kv_form form)
 {
     answer_put(answer,
-               &(struct kv_answer){ .type = KV_ANSWER_NUMBER, .form = form, .number = number });
+               &(struct kv_reply){ .type = KV_REPLY_NUMBER, .form = form, .number = number });
 }
 
 static void check_size(lua_State *lua, const struct buffer *answer, size_t more)
@@ -198,7 +198,7 @@ static void check_size(lua_State *lua, const struct buffer *answer, size_t more)
 }
 
 /* Adds the text on top of the stack, in the form of `piece`. */
-static void put_text(lua_State *lua, struct buffer *answer, struct kv_answer piece)
+static void put_text(lua_State *lua, struct buffer *answer, struct kv_reply piece)
 {
     size_t size;
 
@@ -222,14 +222,14 @@ static void put_value(lua_State *lua, struct buffer *answer, int depth);
 static bool put_error(lua_State *lua, struct buffer *answer, int depth)
 {
     (void)depth;
-    put_text(lua, answer, (struct kv_answer){ .type = KV_ANSWER_REFUSAL });
+    put_text(lua, answer, (struct kv_reply){ .type = KV_REPLY_ERROR_TEXT });
     return true;
 }
 
 static bool put_word(lua_State *lua, struct buffer *answer, int depth)
 {
     (void)depth;
-    put_text(lua, answer, (struct kv_answer){ .type = KV_ANSWER_WORD });
+    put_text(lua, answer, (struct kv_reply){ .type = KV_REPLY_STATUS });
     return true;
 }
 
@@ -239,7 +239,7 @@ static bool put_double(lua_State *lua, struct buffer *answer, int depth)
 
     (void)depth;
     lua_pushlstring(lua, text, (size_t)snprintf(text, sizeof text, "%.17g", lua_tonumber(lua, -1)));
-    put_text(lua, answer, (struct kv_answer){ .type = KV_ANSWER_BYTES, .form = KV_FORM_DOUBLE });
+    put_text(lua, answer, (struct kv_reply){ .type = KV_REPLY_BYTES, .form = KV_FORM_DOUBLE });
     lua_pop(lua, 1);
     return true;
 }
@@ -256,8 +256,7 @@ static bool put_big_number(lua_State *lua, struct buffer *answer, int depth)
     for (size_t i = 0; i < size; i++)
         luaL_addchar(&line, text[i] == '\r' || text[i] == '\n' ? ' ' : text[i]);
     luaL_pushresult(&line);
-    put_text(lua, answer,
-             (struct kv_answer){ .type = KV_ANSWER_BYTES, .form = KV_FORM_BIG_NUMBER });
+    put_text(lua, answer, (struct kv_reply){ .type = KV_REPLY_BYTES, .form = KV_FORM_BIG_NUMBER });
     lua_pop(lua, 1);
     return true;
 }
@@ -276,7 +275,7 @@ static int push_raw_field(lua_State *lua, int table, const char *name)
 /* Converts { format = "txt", string = "…" } */
 static bool put_verbatim(lua_State *lua, struct buffer *answer, int depth)
 {
-    struct kv_answer piece = { .type = KV_ANSWER_BYTES, .form = KV_FORM_VERBATIM };
+    struct kv_reply piece = { .type = KV_REPLY_BYTES, .form = KV_FORM_VERBATIM };
 
     (void)depth;
     int format_type = push_raw_field(lua, -1, "format");
@@ -309,7 +308,7 @@ static void put_key(lua_State *lua, struct buffer *answer, int depth)
 
 static bool put_map(lua_State *lua, struct buffer *answer, int depth)
 {
-    answer_put(answer, &(struct kv_answer){ .type = KV_ANSWER_MAP, .number = count_fields(lua) });
+    answer_put(answer, &(struct kv_reply){ .type = KV_REPLY_MAP, .number = count_fields(lua) });
     for (lua_pushnil(lua); lua_next(lua, -2) != 0; lua_pop(lua, 1)) {
         put_key(lua, answer, depth);
         put_value(lua, answer, depth + 1);
@@ -320,9 +319,9 @@ static bool put_map(lua_State *lua, struct buffer *answer, int depth)
 /* The members are the table's keys. */
 static bool put_set(lua_State *lua, struct buffer *answer, int depth)
 {
-    answer_put(answer, &(struct kv_answer){ .type = KV_ANSWER_ARRAY,
-                                            .form = KV_FORM_SET,
-                                            .number = count_fields(lua) });
+    answer_put(answer, &(struct kv_reply){ .type = KV_REPLY_ARRAY,
+                                           .form = KV_FORM_SET,
+                                           .number = count_fields(lua) });
     for (lua_pushnil(lua); lua_next(lua, -2) != 0; lua_pop(lua, 1))
         put_key(lua, answer, depth);
     return true;
@@ -366,7 +365,7 @@ static void put_array(lua_State *lua, struct buffer *answer, int depth)
         is_there = !lua_isnil(lua, -1);
         lua_pop(lua, 1);
     }
-    answer_put(answer, &(struct kv_answer){ .type = KV_ANSWER_ARRAY, .number = count });
+    answer_put(answer, &(struct kv_reply){ .type = KV_REPLY_ARRAY, .number = count });
     for (int i = 1; i <= count; i++) {
         lua_rawgeti(lua, -1, i);
         put_value(lua, answer, depth + 1);
@@ -384,7 +383,7 @@ static void put_value(lua_State *lua, struct buffer *answer, int depth)
     }
     switch (lua_type(lua, -1)) {
     case LUA_TSTRING:
-        put_text(lua, answer, (struct kv_answer){ .type = KV_ANSWER_BYTES });
+        put_text(lua, answer, (struct kv_reply){ .type = KV_REPLY_BYTES });
         break;
     case LUA_TNUMBER:
         put_number(answer, to_integer(lua_tonumber(lua, -1)), KV_FORM_PLAIN);
@@ -395,14 +394,14 @@ static void put_value(lua_State *lua, struct buffer *answer, int depth)
         else if (lua_toboolean(lua, -1))
             put_number(answer, 1, KV_FORM_PLAIN);
         else
-            put_type(answer, KV_ANSWER_NULL);
+            put_type(answer, KV_REPLY_NULL);
         break;
     case LUA_TTABLE:
         if (!put_field(lua, answer, depth))
             put_array(lua, answer, depth);
         break;
     default:
-        put_type(answer, KV_ANSWER_NULL);
+        put_type(answer, KV_REPLY_NULL);
     }
 }
 

@@ -309,7 +309,7 @@ static void measure(const char *name, struct run run)
         uint64_t turns = 0;
         worst = 0;
         kv_begin(run.kv, 1000 + run.ttl_ms);
-        while (kv_has_dead(run.kv)) {
+        while (kv_has_expired(run.kv)) {
             uint64_t before = now_ns();
             kv_begin(run.kv, 0);
             uint64_t took = now_ns() - before;

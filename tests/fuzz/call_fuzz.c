@@ -50,17 +50,17 @@ struct tree {
     uint64_t sum;     /* of all bytes: the sanitizer sees each of them read */
 };
 
-static void hear(void *context, const struct kv_answer *answer)
+static void hear(void *context, const struct kv_reply *answer)
 {
     struct tree *tree = (struct tree *)context;
     for (uint32_t i = 0; i < answer->size; i++)
         tree->sum += answer->bytes[i];
     if (tree->depth > 0)
         tree->open[tree->depth - 1]--;
-    if (answer->type == KV_ANSWER_ARRAY || answer->type == KV_ANSWER_MAP) {
+    if (answer->type == KV_REPLY_ARRAY || answer->type == KV_REPLY_MAP) {
         assert(tree->depth < 8 && answer->number >= 0);
         tree->open[tree->depth++] =
-            answer->type == KV_ANSWER_MAP ? 2 * answer->number : answer->number;
+            answer->type == KV_REPLY_MAP ? 2 * answer->number : answer->number;
     }
     while (tree->depth > 0 && tree->open[tree->depth - 1] == 0)
         tree->depth--;

@@ -82,16 +82,16 @@ static uint8_t big_value[4 * MIB];
 static bool answer_call(struct world *world, struct client *client, const struct pending *asked)
 {
     const struct kv_listener listener = client_listener(client);
-    struct kv_answer answer = { .type = KV_ANSWER_OK };
+    struct kv_reply answer = { .type = KV_REPLY_OK };
 
     if (asked->type != REQUEST_OP)
         return false;
     if (asked->opcode == KV_OP_DEL) {
-        answer = (struct kv_answer){ .type = KV_ANSWER_NUMBER, .number = 1 };
+        answer = (struct kv_reply){ .type = KV_REPLY_NUMBER, .number = 1 };
     } else if (asked->opcode < KV_OP_GET) {
         answer.number = (int64_t)++world->version;
     } else {
-        answer.type = KV_ANSWER_BYTES;
+        answer.type = KV_REPLY_BYTES;
         answer.bytes = world->value_size > 0 ? big_value : (const uint8_t *)asked->key;
         answer.size = (uint32_t)(world->value_size > 0 ? world->value_size : strlen(asked->key));
         answer.keeper = world->shared;
@@ -2777,7 +2777,7 @@ static const struct reply no_leader = { .type = REPLY_ERROR,
                                         .text = "no leader" };
 
 /* The owner answers the only pending request with these pieces, and then with `reply`. */
-static void complete_with(const struct kv_answer *pieces, int count, const struct reply *reply)
+static void complete_with(const struct kv_reply *pieces, int count, const struct reply *reply)
 {
     ck_assert_uint_eq(world.pending_count, 1);
     struct client *client = world.pending[world.pending_first].client;
@@ -2792,14 +2792,14 @@ static void complete_with(const struct kv_answer *pieces, int count, const struc
 static const struct {
     const char *requests;
     int count;
-    struct kv_answer pieces[2];
+    struct kv_reply pieces[2];
     const struct reply *reply;
 } broken_answers[] = {
     { .requests = "get a\r\n" },
     { .requests = "*2\r\n$3\r\nget\r\n$1\r\na\r\n" },
-    { "*2\r\n$3\r\nget\r\n$1\r\na\r\n", 2, { { .type = KV_ANSWER_NULL }, { 0 } }, NULL },
-    { "*2\r\n$4\r\nmget\r\n$1\r\na\r\n", 2, { { .type = KV_ANSWER_MAP, .number = 1 } }, NULL },
-    { "*2\r\n$3\r\nget\r\n$1\r\na\r\n", 1, { { .type = KV_ANSWER_NULL } }, &no_leader },
+    { "*2\r\n$3\r\nget\r\n$1\r\na\r\n", 2, { { .type = KV_REPLY_NULL }, { 0 } }, NULL },
+    { "*2\r\n$4\r\nmget\r\n$1\r\na\r\n", 2, { { .type = KV_REPLY_MAP, .number = 1 } }, NULL },
+    { "*2\r\n$3\r\nget\r\n$1\r\na\r\n", 1, { { .type = KV_REPLY_NULL } }, &no_leader },
 };
 
 START_TEST(a_request_without_one_whole_answer_ends_its_connection)
@@ -2836,9 +2836,9 @@ static void expect_exec_runs_nothing(const char *refusal)
 /* By a reply, or by the store's first piece, as when the rights have changed on the way. */
 START_TEST(exec_runs_nothing_after_a_watch_that_the_node_has_refused)
 {
-    const struct kv_answer piece = { .type = KV_ANSWER_REFUSAL,
-                                     .bytes = (const uint8_t *)"NOPERM changed",
-                                     .size = 14 };
+    const struct kv_reply piece = { .type = KV_REPLY_ERROR_TEXT,
+                                    .bytes = (const uint8_t *)"NOPERM changed",
+                                    .size = 14 };
 
     world_init(&world, &usual);
     peer_open(&world, &peer);
@@ -2955,9 +2955,9 @@ END_TEST
 START_TEST(the_text_protocol_tells_who_has_lost_a_right)
 {
     const char text[] = "NOPERM the rights of this user have changed";
-    const struct kv_answer answer = { .type = KV_ANSWER_REFUSAL,
-                                      .bytes = (const uint8_t *)text,
-                                      .size = sizeof text - 1 };
+    const struct kv_reply answer = { .type = KV_REPLY_ERROR_TEXT,
+                                     .bytes = (const uint8_t *)text,
+                                     .size = sizeof text - 1 };
     const struct reply reply = text_reply_of(&answer);
     ck_assert_int_eq(reply.type, REPLY_ERROR);
     ck_assert_int_eq(reply.error, REPLY_REFUSED);

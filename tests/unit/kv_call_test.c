@@ -760,7 +760,7 @@ START_TEST(what_is_published_is_told_when_it_is_applied)
     char text[200] = "";
     const struct kv_observer observer = { .on_message = on_message, .context = text };
     struct kv *kv = kv_new(&allocator, hash_key);
-    struct kv_draft *draft = kv_draft_new(&allocator, hash_key);
+    struct kv_overlay *overlay = kv_overlay_new(&allocator, hash_key);
     struct kv_op op;
 
     kv_begin(kv, 1);
@@ -771,14 +771,14 @@ START_TEST(what_is_published_is_told_when_it_is_applied)
         kv_op_apply(kv, &op, NULL);
     }
     ck_assert_str_eq(text, "c 1,sharded c ,d 2,c 3,");
-    kv_draft_begin(draft, kv, 1);
+    kv_overlay_begin(overlay, kv, 1);
     ck_assert(kv_op_decode(bytes, call_from_text("PUBLISH c draft", bytes), &op));
-    kv_draft_apply(draft, &op, NULL);
-    kv_draft_end(draft);
+    kv_overlay_apply(overlay, &op, NULL);
+    kv_overlay_end(overlay);
     kv_observe(kv, NULL);
     kv_op_apply(kv, &op, NULL);
     ck_assert_str_eq(text, "c 1,sharded c ,d 2,c 3,");
-    kv_draft_free(draft);
+    kv_overlay_free(overlay);
     kv_free(kv);
 }
 END_TEST
@@ -856,7 +856,7 @@ static const struct {
     const char *op, *key;
     uint32_t database;
 } first_keys[] = {
-    { "SET key value", "key", 0 }, { "3 GET_MANY a b", "a", 3 },       { "SCAN key", "", 0 },
+    { "SET key value", "key", 0 }, { "3 MGET a b", "a", 3 },           { "SCAN key", "", 0 },
     { "DBSIZE", "", 0 },           { "MULTI k 1 ; 1 | GET l", "", 0 }, { "GET ''", "", 0 },
 };
 

@@ -207,7 +207,7 @@ static void add_text(struct told *told, const char *text)
     told->size += size;
 }
 
-static void add_bytes(struct told *told, const struct kv_answer *answer)
+static void add_bytes(struct told *told, const struct kv_reply *answer)
 {
     char one[8];
     for (uint32_t i = 0; i < answer->size; i++) {
@@ -217,52 +217,52 @@ static void add_bytes(struct told *told, const struct kv_answer *answer)
     }
 }
 
-static void add_answer(struct told *told, const struct kv_answer *answer)
+static void add_answer(struct told *told, const struct kv_reply *answer)
 {
     char text[64] = "";
     double score;
     switch (answer->type) {
-    case KV_ANSWER_OK:
+    case KV_REPLY_OK:
         add_text(told, "OK");
         return;
-    case KV_ANSWER_NULL:
+    case KV_REPLY_NULL:
         add_text(told, "null");
         return;
-    case KV_ANSWER_NULL_ARRAY:
+    case KV_REPLY_NULL_ARRAY:
         add_text(told, "null-array");
         return;
-    case KV_ANSWER_NUMBER:
+    case KV_REPLY_NUMBER:
         (void)snprintf(text, sizeof(text), "%" PRId64, answer->number);
         add_text(told, text);
         return;
-    case KV_ANSWER_SCORE:
+    case KV_REPLY_SCORE:
         memcpy(&score, &answer->number, sizeof(score));
         (void)snprintf(text, sizeof(text), "%g", score);
         add_text(told, text);
         return;
-    case KV_ANSWER_BYTES:
+    case KV_REPLY_BYTES:
         add_text(told, "\"");
         add_bytes(told, answer);
         add_text(told, "\"");
         return;
-    case KV_ANSWER_WORD:
+    case KV_REPLY_STATUS:
         add_bytes(told, answer);
         return;
-    case KV_ANSWER_REFUSAL:
+    case KV_REPLY_ERROR_TEXT:
         add_text(told, "!");
         add_bytes(told, answer);
         return;
-    case KV_ANSWER_ARRAY:
-    case KV_ANSWER_PAIRS:
-    case KV_ANSWER_PAIR:
-    case KV_ANSWER_STREAMS:
-    case KV_ANSWER_STREAM:
+    case KV_REPLY_ARRAY:
+    case KV_REPLY_PAIRS:
+    case KV_REPLY_PAIR:
+    case KV_REPLY_STREAMS:
+    case KV_REPLY_STREAM:
         add_text(told, "[");
         return;
-    case KV_ANSWER_MAP:
+    case KV_REPLY_MAP:
         add_text(told, "{");
         return;
-    case KV_ANSWER_ERROR:
+    case KV_REPLY_ERROR:
         (void)snprintf(text, sizeof(text), answer->number != 0 ? "!%s %" PRId64 : "!%s",
                        errors[answer->error], answer->number);
         add_text(told, text);
@@ -278,7 +278,7 @@ static void close_arrays(struct told *told)
     }
 }
 
-static void tell(void *context, const struct kv_answer *answer)
+static void tell(void *context, const struct kv_reply *answer)
 {
     struct told *told = (struct told *)context;
     if (told->size > 0 && strchr("[{", told->text[told->size - 1]) == NULL) {
@@ -289,10 +289,10 @@ static void tell(void *context, const struct kv_answer *answer)
     if (told->depth > 0)
         told->open[told->depth - 1]--;
     add_answer(told, answer);
-    if (answer->type == KV_ANSWER_ARRAY || answer->type == KV_ANSWER_MAP ||
-        answer->type == KV_ANSWER_PAIRS || answer->type == KV_ANSWER_PAIR ||
-        answer->type == KV_ANSWER_STREAMS || answer->type == KV_ANSWER_STREAM) {
-        bool is_map = answer->type == KV_ANSWER_MAP;
+    if (answer->type == KV_REPLY_ARRAY || answer->type == KV_REPLY_MAP ||
+        answer->type == KV_REPLY_PAIRS || answer->type == KV_REPLY_PAIR ||
+        answer->type == KV_REPLY_STREAMS || answer->type == KV_REPLY_STREAM) {
+        bool is_map = answer->type == KV_REPLY_MAP;
         ck_assert_uint_lt((size_t)told->depth, sizeof told->is_map / sizeof told->is_map[0]);
         told->is_map[told->depth] = is_map;
         told->open[told->depth++] = is_map ? 2 * answer->number : answer->number;

@@ -2,7 +2,7 @@
  *
  *     SET key value ; 500 FROM_NOW WITH_OLD       opcode, arguments ; numbers and options
  *     3 GET key                                   in database 3
- *     TOGETHER key 7 ; 1 | GET key | ADD key ; 1  versions are numbers; the calls after a '|' each
+ *     MULTI key 7 ; 1 | GET key | INCRBY key ; 1   versions are numbers; the calls after a '|' each
  *
  * '' is an empty argument, %41 the byte 0x41. The value limit is CALL_TEXT_VALUE_MAX.
  *

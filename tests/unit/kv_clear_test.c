@@ -44,9 +44,9 @@ static void fill(struct kv *kv, uint32_t keys)
         set(kv, i);
 }
 
-static void hear(void *context, const struct kv_answer *answer)
+static void hear(void *context, const struct kv_reply *answer)
 {
-    ck_assert_int_eq(answer->type, KV_ANSWER_OK);
+    ck_assert_int_eq(answer->type, KV_REPLY_OK);
     (*(int *)context)++;
 }
 

@@ -75,7 +75,7 @@ static bool has_values(enum kv_type type)
 /* Whether small ones have the order of large ones. */
 static bool is_ordered(enum kv_type type)
 {
-    return type == KV_TYPE_SORTED_SET || type == KV_TYPE_STREAM;
+    return type == KV_TYPE_ZSET || type == KV_TYPE_STREAM;
 }
 
 static uint32_t packed_size(uint32_t text)
@@ -91,7 +91,7 @@ static uint32_t twin_bytes(const struct twin *twin)
         bytes += packed_size(twin->list[i].name);
         if (has_values(twin->type))
             bytes += packed_size(twin->list[i].value);
-        if (twin->type == KV_TYPE_SORTED_SET)
+        if (twin->type == KV_TYPE_ZSET)
             bytes += 9;
     }
     return bytes;
@@ -143,7 +143,7 @@ static uint32_t twin_before(const struct twin *twin, const struct naive *element
 static void twin_put(struct twin *twin, const struct naive *element)
 {
     uint32_t i = twin_find(twin, element->name);
-    if (i < twin->count && twin->type != KV_TYPE_SORTED_SET) {
+    if (i < twin->count && twin->type != KV_TYPE_ZSET) {
         twin->list[i] = *element;
         return;
     }
@@ -309,7 +309,7 @@ static struct change any_change(struct world *world, bool grows)
         change.count = twin->count - change.place;
     if (has_values(twin->type))
         change.naive.value = any(world, TWIN_MAX);
-    if (twin->type == KV_TYPE_SORTED_SET)
+    if (twin->type == KV_TYPE_ZSET)
         change.naive.score = (double)any(world, 20) - 10;
     if (change.kind == SET && (twin->type != KV_TYPE_LIST || change.place == twin->count))
         change.kind = PUT;
@@ -434,7 +434,7 @@ static void check_names(struct world *world, struct side *side)
 
 static void check_scores(struct world *world, struct side *side)
 {
-    for (int score = -11; score <= 11 && world->twin.type == KV_TYPE_SORTED_SET; score++) {
+    for (int score = -11; score <= 11 && world->twin.type == KV_TYPE_ZSET; score++) {
         uint32_t lower = 0, equal = 0;
         for (uint32_t i = 0; i < world->twin.count; i++) {
             lower += world->twin.list[i].score < score;
@@ -468,7 +468,7 @@ static void check_scan(struct world *world, struct side *side)
     do {
         uint32_t before = visited.count;
         cursor = collection_scan(&side->open, cursor, each, visit, &visited);
-        if (cursor != 0 && world->twin.type != KV_TYPE_SORTED_SET)
+        if (cursor != 0 && world->twin.type != KV_TYPE_ZSET)
             ck_assert_uint_ge(visited.count, before + each);
     } while (cursor != 0);
     ck_assert_uint_eq(visited.count, world->twin.count);

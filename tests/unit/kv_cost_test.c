@@ -28,7 +28,7 @@ static struct kv_cost run_after(const struct said *first, const struct said *sai
     if (first != NULL)
         (void)run(first);
     const struct heard heard = run(said);
-    ck_assert_msg(heard.first.type != KV_ANSWER_ERROR, "%s fails", said->words);
+    ck_assert_msg(heard.first.type != KV_REPLY_ERROR, "%s fails", said->words);
     ck_assert_msg(heard.size <= cost.told, "%s tells more than %" PRIu64, said->words, cost.told);
     return cost;
 }
@@ -238,12 +238,12 @@ START_TEST(bit_fields_change_in_place)
 {
     const struct said *add = SAID(BITFIELD, "b ^7 ^1000001 ^7", .options = KV_IN_PARTS);
 
-    RUN(SET_BIT, "b", { 8 * LONG_SIZE - 1, 0 });
+    RUN(SETBIT, "b", { 8 * LONG_SIZE - 1, 0 });
     const uint64_t version = kv->store->last_version;
     check_little(NULL, add);
     check_little(NULL, add);
     ck_assert_uint_eq(kv->store->last_version, version + 2);
-    const struct kv_answer value = RUN(GET, "b").first;
+    const struct kv_reply value = RUN(GET, "b").first;
     ck_assert_uint_eq(value.size, LONG_SIZE + 2);
     ck_assert(value.bytes[7] == 4 && value.bytes[LONG_SIZE + 1] == 2);
 }
@@ -357,8 +357,8 @@ START_TEST(a_list_that_loses_many_is_built_anew)
     removals = 0;
     ck_assert_int_eq(RUN(LREM, "l x", { count }).first.number, count == 0 ? MEMBERS : MEMBERS / 2);
     ck_assert_uint_eq(removals, 0);
-    ck_assert(job_find(kv, &(struct kv_argument){ (const uint8_t *)"l", 1 }, &got));
-    ck_assert(job_find(kv, &(struct kv_argument){ (const uint8_t *)"k", 1 }, &expected));
+    ck_assert(op_find(kv, &(struct kv_argument){ (const uint8_t *)"l", 1 }, &got));
+    ck_assert(op_find(kv, &(struct kv_argument){ (const uint8_t *)"k", 1 }, &expected));
     ck_assert_uint_eq(item_value_hash(&kv->items, *got.place.link),
                       item_value_hash(&kv->items, *expected.place.link));
     ck_assert_int_eq(RUN(LPOS, "copy x", { 1, 0 }, KV_TO_GIVEN).first.number, MEMBERS);

@@ -35,7 +35,7 @@ START_TEST(a_draft_tells_what_will_be)
 
     twin_start(&twin, (uint64_t)_i);
     struct kv *kv = kv_new(&allocator, twin_hash_key);
-    struct kv_draft *draft = kv_draft_new(&allocator, twin_hash_key);
+    struct kv_overlay *overlay = kv_overlay_new(&allocator, twin_hash_key);
     for (int round = 0; round < ROUNDS / (int)test_stride(); round++) {
         struct kv_op calls[CALLS_MAX];
         struct heard drafted = { 0 }, heard = { 0 };
@@ -45,16 +45,16 @@ START_TEST(a_draft_tells_what_will_be)
 
         clock_ms += twin_any(&twin, 20);
         uint64_t digest = kv_digest(kv);
-        kv_draft_begin(draft, kv, clock_ms);
+        kv_overlay_begin(overlay, kv, clock_ms);
         for (int i = 0; i < count; i++) {
             struct kv_cost cost;
             size_t before = drafted.size;
             calls[i] = any_call(&twin);
-            kv_draft_cost(draft, &calls[i], &cost);
-            kv_draft_apply(draft, &calls[i], &to_draft);
+            kv_overlay_cost(overlay, &calls[i], &cost);
+            kv_overlay_apply(overlay, &calls[i], &to_draft);
             ck_assert_uint_le(drafted.size - before, cost.told);
         }
-        kv_draft_end(draft);
+        kv_overlay_end(overlay);
         ck_assert_uint_eq(kv_digest(kv), digest);
 
         kv_begin(kv, clock_ms);
@@ -67,14 +67,14 @@ START_TEST(a_draft_tells_what_will_be)
         heard_release(&drafted);
         heard_release(&heard);
     }
-    kv_draft_free(draft);
+    kv_overlay_free(overlay);
     kv_free(kv);
     ck_assert_uint_eq(counting.blocks, 0);
     twin_end(&twin);
 }
 END_TEST
 
-static void tell(struct kv_draft *draft, const char *text, const char *expected)
+static void tell(struct kv_overlay *overlay, const char *text, const char *expected)
 {
     uint8_t bytes[CALL_TEXT_SIZE_MAX];
     struct told told = { 0 };
@@ -82,7 +82,7 @@ static void tell(struct kv_draft *draft, const char *text, const char *expected)
     struct kv_op op;
 
     ck_assert(kv_op_decode(bytes, call_from_text(text, bytes), &op));
-    kv_draft_apply(draft, &op, &listener);
+    kv_overlay_apply(overlay, &op, &listener);
     ck_assert_str_eq(told.text, expected);
 }
 
@@ -105,32 +105,32 @@ START_TEST(all_keys_are_found_as_they_are_by_then)
     struct counting counting = { 0 };
     struct kv_allocator allocator = counting_allocator(&counting);
     struct kv *kv = kv_new(&allocator, twin_hash_key);
-    struct kv_draft *draft = kv_draft_new(&allocator, twin_hash_key);
+    struct kv_overlay *overlay = kv_overlay_new(&allocator, twin_hash_key);
 
     kv_begin(kv, 1);
     set(kv, "a", (const uint8_t *)"1", 1);
     set(kv, "b", (const uint8_t *)"1", 1);
-    kv_draft_begin(draft, kv, 1);
-    tell(draft, "SET c 2", "OK");
-    tell(draft, "SET b 2", "OK");
-    tell(draft, "DEL a", "1");
-    tell(draft, "SCAN ; 0 100", "[\"0\" [\"b\" \"c\"]]");
-    tell(draft, "SCAN c* ; 0 100", "[\"0\" [\"c\"]]");
-    tell(draft, "SCAN a ; 0 100", "[\"0\" []]");
-    tell(draft, "DBSIZE", "2");
-    tell(draft, "DEL b", "1");
-    tell(draft, "RANDOMKEY ; 5", "\"c\"");
-    tell(draft, "DEL c", "1");
-    tell(draft, "RANDOMKEY ; 5", "null");
-    tell(draft, "DBSIZE", "0");
-    tell(draft, "FLUSHDB", "OK");
-    tell(draft, "EXISTS a b", "0");
-    tell(draft, "SET a 3", "OK");
-    tell(draft, "SCAN ; 0 100", "[\"0\" [\"a\"]]");
-    kv_draft_end(draft);
-    kv_draft_begin(draft, kv, 1);
-    tell(draft, "MGET a b c", "[\"1\" \"1\" null]");
-    kv_draft_free(draft);
+    kv_overlay_begin(overlay, kv, 1);
+    tell(overlay, "SET c 2", "OK");
+    tell(overlay, "SET b 2", "OK");
+    tell(overlay, "DEL a", "1");
+    tell(overlay, "SCAN ; 0 100", "[\"0\" [\"b\" \"c\"]]");
+    tell(overlay, "SCAN c* ; 0 100", "[\"0\" [\"c\"]]");
+    tell(overlay, "SCAN a ; 0 100", "[\"0\" []]");
+    tell(overlay, "DBSIZE", "2");
+    tell(overlay, "DEL b", "1");
+    tell(overlay, "RANDOMKEY ; 5", "\"c\"");
+    tell(overlay, "DEL c", "1");
+    tell(overlay, "RANDOMKEY ; 5", "null");
+    tell(overlay, "DBSIZE", "0");
+    tell(overlay, "FLUSHDB", "OK");
+    tell(overlay, "EXISTS a b", "0");
+    tell(overlay, "SET a 3", "OK");
+    tell(overlay, "SCAN ; 0 100", "[\"0\" [\"a\"]]");
+    kv_overlay_end(overlay);
+    kv_overlay_begin(overlay, kv, 1);
+    tell(overlay, "MGET a b c", "[\"1\" \"1\" null]");
+    kv_overlay_free(overlay);
     kv_free(kv);
     ck_assert_uint_eq(counting.blocks, 0);
 }
@@ -141,31 +141,31 @@ START_TEST(databases_are_exchanged_and_cleared)
     struct counting counting = { 0 };
     struct kv_allocator allocator = counting_allocator(&counting);
     struct kv *kv = kv_new(&allocator, twin_hash_key);
-    struct kv_draft *draft = kv_draft_new(&allocator, twin_hash_key);
+    struct kv_overlay *overlay = kv_overlay_new(&allocator, twin_hash_key);
 
     kv_begin(kv, 1);
     set(kv, "a", (const uint8_t *)"1", 1);
-    kv_draft_begin(draft, kv, 1);
-    tell(draft, "SET b 2", "OK");
-    tell(draft, "SWAPDB ; 0 5", "OK");
-    tell(draft, "DBSIZE", "0");
-    tell(draft, "5 KEYS", "2");
-    tell(draft, "5 GET a", "\"1\"");
-    tell(draft, "5 SCAN ; 0 100", "[\"0\" [\"a\" \"b\"]]");
-    tell(draft, "5 MOVE a a ; 0", "1");
-    tell(draft, "SCAN ; 0 100", "[\"0\" [\"a\"]]");
-    tell(draft, "FLUSHDB", "OK");
-    tell(draft, "DBSIZE", "0");
-    tell(draft, "5 KEYS", "1");
-    tell(draft, "FLUSHDB ; 1", "OK");
-    tell(draft, "5 KEYS", "0");
+    kv_overlay_begin(overlay, kv, 1);
+    tell(overlay, "SET b 2", "OK");
+    tell(overlay, "SWAPDB ; 0 5", "OK");
+    tell(overlay, "DBSIZE", "0");
+    tell(overlay, "5 KEYS", "2");
+    tell(overlay, "5 GET a", "\"1\"");
+    tell(overlay, "5 SCAN ; 0 100", "[\"0\" [\"a\" \"b\"]]");
+    tell(overlay, "5 MOVE a a ; 0", "1");
+    tell(overlay, "SCAN ; 0 100", "[\"0\" [\"a\"]]");
+    tell(overlay, "FLUSHDB", "OK");
+    tell(overlay, "DBSIZE", "0");
+    tell(overlay, "5 KEYS", "1");
+    tell(overlay, "FLUSHDB ; 1", "OK");
+    tell(overlay, "5 KEYS", "0");
     for (char key[] = "5 GET a"; key[6] <= 'z'; key[6]++)
-        tell(draft, key, "null");
-    tell(draft, "5 KEYS", "0");
-    tell(draft, "5 SET one 1", "OK");
-    tell(draft, "5 KEYS", "1");
-    tell(draft, "5 RANDOM ; 5", "\"one\"");
-    kv_draft_free(draft);
+        tell(overlay, key, "null");
+    tell(overlay, "5 KEYS", "0");
+    tell(overlay, "5 SET one 1", "OK");
+    tell(overlay, "5 KEYS", "1");
+    tell(overlay, "5 RANDOM ; 5", "\"one\"");
+    kv_overlay_free(overlay);
     kv_free(kv);
     ck_assert_uint_eq(counting.blocks, 0);
 }
@@ -177,7 +177,7 @@ START_TEST(keys_that_die_meanwhile_are_not_found)
     struct counting counting = { 0 };
     struct kv_allocator allocator = counting_allocator(&counting);
     struct kv *kv = kv_new(&allocator, twin_hash_key);
-    struct kv_draft *draft = kv_draft_new(&allocator, twin_hash_key);
+    struct kv_overlay *overlay = kv_overlay_new(&allocator, twin_hash_key);
     const struct kv_record command = {
         .type = KV_RECORD_SET, .key = (const uint8_t *)"a", .key_size = 1, .ttl_ms = 10
     };
@@ -185,15 +185,15 @@ START_TEST(keys_that_die_meanwhile_are_not_found)
 
     kv_begin(kv, 1);
     kv_apply_for(kv, &command, &result);
-    kv_draft_begin(draft, kv, 10);
-    tell(draft, "SCAN ; 0 100", "[\"0\" [\"a\"]]");
-    kv_draft_end(draft);
-    kv_draft_begin(draft, kv, 11);
-    tell(draft, "SCAN ; 0 100", "[\"0\" []]");
-    tell(draft, "RANDOMKEY ; 5", "null");
-    tell(draft, "SET a 3", "OK");
-    tell(draft, "SCAN ; 0 100", "[\"0\" [\"a\"]]");
-    kv_draft_free(draft);
+    kv_overlay_begin(overlay, kv, 10);
+    tell(overlay, "SCAN ; 0 100", "[\"0\" [\"a\"]]");
+    kv_overlay_end(overlay);
+    kv_overlay_begin(overlay, kv, 11);
+    tell(overlay, "SCAN ; 0 100", "[\"0\" []]");
+    tell(overlay, "RANDOMKEY ; 5", "null");
+    tell(overlay, "SET a 3", "OK");
+    tell(overlay, "SCAN ; 0 100", "[\"0\" [\"a\"]]");
+    kv_overlay_free(overlay);
     kv_free(kv);
     ck_assert_uint_eq(counting.blocks, 0);
 }
@@ -204,7 +204,7 @@ START_TEST(large_values_are_not_copied)
     struct counting counting = { 0 };
     struct kv_allocator allocator = counting_allocator(&counting);
     struct kv *kv = kv_new(&allocator, twin_hash_key);
-    struct kv_draft *draft = kv_draft_new(&allocator, twin_hash_key);
+    struct kv_overlay *overlay = kv_overlay_new(&allocator, twin_hash_key);
     uint32_t size = 100000;
     uint8_t *value = (uint8_t *)calloc(1, size);
 
@@ -212,15 +212,15 @@ START_TEST(large_values_are_not_copied)
     kv_begin(kv, 1);
     set(kv, "large", value, size);
     uint64_t bytes = counting.bytes;
-    kv_draft_begin(draft, kv, 1);
-    tell(draft, "STRLEN large", "100000");
+    kv_overlay_begin(overlay, kv, 1);
+    tell(overlay, "STRLEN large", "100000");
     ck_assert_uint_lt(counting.bytes - bytes, size / 2);
-    tell(draft, "EXPIRE large ; 1000 AT_FROM_NOW", "1");
-    tell(draft, "STRLEN large", "100000");
-    tell(draft, "DEL large", "1");
-    tell(draft, "STRLEN large", "0");
-    kv_draft_end(draft);
-    kv_draft_free(draft);
+    tell(overlay, "EXPIRE large ; 1000 AT_FROM_NOW", "1");
+    tell(overlay, "STRLEN large", "100000");
+    tell(overlay, "DEL large", "1");
+    tell(overlay, "STRLEN large", "0");
+    kv_overlay_end(overlay);
+    kv_overlay_free(overlay);
     kv_free(kv);
     ck_assert_uint_eq(counting.blocks, 0);
     free(value);

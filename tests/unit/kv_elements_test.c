@@ -38,12 +38,12 @@ struct heard {
     int64_t number;
 };
 
-static void hear(void *context, const struct kv_answer *answer)
+static void hear(void *context, const struct kv_reply *answer)
 {
     struct heard *heard = (struct heard *)context;
-    ck_assert_int_ne(answer->type, KV_ANSWER_ERROR);
+    ck_assert_int_ne(answer->type, KV_REPLY_ERROR);
     heard->number = answer->number;
-    if (answer->type != KV_ANSWER_BYTES)
+    if (answer->type != KV_REPLY_BYTES)
         return;
     ck_assert_uint_lt(heard->count, HEARD_MAX);
     (void)snprintf(heard->texts[heard->count++], sizeof(heard->texts[0]), "%.*s", (int)answer->size,
@@ -263,9 +263,9 @@ START_TEST(what_is_cut_out_of_a_sorted_set_leaves_its_index_in_slices)
 }
 END_TEST
 
-static void hear_error(void *context, const struct kv_answer *answer)
+static void hear_error(void *context, const struct kv_reply *answer)
 {
-    *(int *)context = answer->type == KV_ANSWER_ERROR ? (int)answer->error : -1;
+    *(int *)context = answer->type == KV_REPLY_ERROR ? (int)answer->error : -1;
 }
 
 START_TEST(a_store_with_a_large_set_is_freed_in_slices)
@@ -292,10 +292,10 @@ START_TEST(a_full_set_takes_no_more)
     struct branch root, full;
     int error;
     add_members(kv, 0, 1000);
-    ck_assert(job_find(kv, &key, &found) && found.item.is_large);
+    ck_assert(op_find(kv, &key, &found) && found.item.is_large);
     memcpy(&root, found.item.value, sizeof(root));
     full = root;
-    full.count = JOB_ELEMENTS_MAX + 1;
+    full.count = OP_ELEMENTS_MAX + 1;
     memcpy((uint8_t *)(uintptr_t)found.item.value, &full, sizeof(full));
     kv_op_add(&add, key.bytes, key.size);
     kv_op_add(&add, (const uint8_t *)"new", 3);
@@ -381,7 +381,7 @@ START_TEST(parts_belong_to_the_collection_before_them)
         };
         if (*at == 'H')
             item = (struct kv_item){ .is_large = true,
-                                     .type = KV_TYPE_SORTED_SET,
+                                     .type = KV_TYPE_ZSET,
                                      .key = count,
                                      .key_size = 1,
                                      .value = count,
@@ -406,9 +406,9 @@ START_TEST(parts_belong_to_the_collection_before_them)
 }
 END_TEST
 
-static void hear_too_long(void *context, const struct kv_answer *answer)
+static void hear_too_long(void *context, const struct kv_reply *answer)
 {
-    *(bool *)context = answer->type == KV_ANSWER_ERROR && answer->error == KV_TOO_LONG;
+    *(bool *)context = answer->type == KV_REPLY_ERROR && answer->error == KV_TOO_LONG;
 }
 
 /* A sum has more digits than its call had bytes. */
@@ -510,10 +510,10 @@ bool __wrap_collection_get(const struct collection *collection, const struct kv_
     return __real_collection_get(collection, name, element);
 }
 
-static void ignore(void *context, const struct kv_answer *answer)
+static void ignore(void *context, const struct kv_reply *answer)
 {
     (void)context;
-    ck_assert_int_ne(answer->type, KV_ANSWER_ERROR);
+    ck_assert_int_ne(answer->type, KV_REPLY_ERROR);
 }
 
 static void add_argument(struct kv_op *made, const void *argument, uint32_t size)

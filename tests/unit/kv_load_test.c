@@ -109,7 +109,7 @@ START_TEST(what_was_saved_is_loaded_in_any_order)
     ck_assert_uint_eq(value.version, 2);
     ck_assert_mem_eq(value.bytes, "hello", 5);
     ck_assert(!kv_get(kv, NULL, 0, &value)); /* dead */
-    ck_assert(kv_has_dead(kv));
+    ck_assert(kv_has_expired(kv));
     close_kv(kv, &counting);
 }
 END_TEST

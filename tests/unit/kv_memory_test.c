@@ -240,7 +240,7 @@ START_TEST(a_draft_keeps_nothing_of_the_sorted_sets_that_it_has_cut)
 {
     enum { SETS = 300, ROUNDS = 20 };
     const struct kv_allocator allocator = counting_allocator(&counting);
-    struct kv_draft *draft = kv_draft_new(&allocator, hash_key);
+    struct kv_overlay *overlay = kv_overlay_new(&allocator, hash_key);
     uint8_t bytes[CALL_TEXT_SIZE_MAX];
     uint64_t after_first = 0;
     struct kv_op op;
@@ -252,15 +252,15 @@ START_TEST(a_draft_keeps_nothing_of_the_sorted_sets_that_it_has_cut)
     for (int i = 0; i < ROUNDS * SETS; i++) {
         (void)snprintf(text, sizeof text, "ZREMRANGE z%d '' '' ; 600 -1", i % SETS);
         ck_assert(kv_op_decode(bytes, call_from_text(text, bytes), &op));
-        kv_draft_begin(draft, kv, 1);
-        kv_draft_apply(draft, &op, NULL);
-        kv_draft_end(draft);
+        kv_overlay_begin(overlay, kv, 1);
+        kv_overlay_apply(overlay, &op, NULL);
+        kv_overlay_end(overlay);
         finish_background_work();
         if (i == SETS)
             after_first = counting.bytes;
     }
     ck_assert_uint_le(counting.bytes, after_first + 16384);
-    kv_draft_free(draft);
+    kv_overlay_free(overlay);
 }
 END_TEST
 

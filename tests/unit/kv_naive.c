@@ -50,22 +50,22 @@ bool naive_change(const struct kv_field *field, int64_t was, int64_t *becomes)
 
 /* -- What two values have in common ------------------------------------------------------------- */
 
-static void say_number(struct heard *heard, enum kv_answer_type type, int64_t number)
+static void say_number(struct heard *heard, enum kv_reply_type type, int64_t number)
 {
-    heard_tell(heard, &(struct kv_answer){ .type = type, .number = number });
+    heard_tell(heard, &(struct kv_reply){ .type = type, .number = number });
 }
 
 static void say_bytes(struct heard *heard, const void *bytes, uint32_t size)
 {
-    heard_tell(heard, &(struct kv_answer){
-                          .type = KV_ANSWER_BYTES, .bytes = (const uint8_t *)bytes, .size = size });
+    heard_tell(heard, &(struct kv_reply){
+                          .type = KV_REPLY_BYTES, .bytes = (const uint8_t *)bytes, .size = size });
 }
 
 static void say_range(struct heard *heard, uint32_t from, uint32_t to)
 {
-    say_number(heard, KV_ANSWER_ARRAY, 2);
-    say_number(heard, KV_ANSWER_NUMBER, from);
-    say_number(heard, KV_ANSWER_NUMBER, to);
+    say_number(heard, KV_REPLY_ARRAY, 2);
+    say_number(heard, KV_REPLY_NUMBER, from);
+    say_number(heard, KV_REPLY_NUMBER, to);
 }
 
 void naive_common(const struct kv_argument *a, const struct kv_argument *b, int64_t least,
@@ -110,11 +110,11 @@ void naive_common(const struct kv_argument *a, const struct kv_argument *b, int6
         if (!is_complete)
             continue;
         if (a_to - a_from + 1 >= least) {
-            say_number(&matches, KV_ANSWER_ARRAY, form == KV_COMMON_MATCHES ? 2 : 3);
+            say_number(&matches, KV_REPLY_ARRAY, form == KV_COMMON_MATCHES ? 2 : 3);
             say_range(&matches, a_from, a_to);
             say_range(&matches, b_from, b_to);
             if (form == KV_COMMON_MATCHES_AND_SIZES)
-                say_number(&matches, KV_ANSWER_NUMBER, a_to - a_from + 1);
+                say_number(&matches, KV_REPLY_NUMBER, a_to - a_from + 1);
             count++;
         }
         a_from = a->size;
@@ -123,14 +123,14 @@ void naive_common(const struct kv_argument *a, const struct kv_argument *b, int6
     if (form == KV_COMMON_BYTES) {
         say_bytes(heard, result, length);
     } else if (form == KV_COMMON_SIZE) {
-        say_number(heard, KV_ANSWER_NUMBER, length);
+        say_number(heard, KV_REPLY_NUMBER, length);
     } else {
-        say_number(heard, KV_ANSWER_MAP, 2);
+        say_number(heard, KV_REPLY_MAP, 2);
         say_bytes(heard, "matches", 7);
-        say_number(heard, KV_ANSWER_ARRAY, count);
+        say_number(heard, KV_REPLY_ARRAY, count);
         heard_add(heard, matches.bytes, matches.size);
         say_bytes(heard, "len", 3);
-        say_number(heard, KV_ANSWER_NUMBER, length);
+        say_number(heard, KV_REPLY_NUMBER, length);
     }
     heard_release(&matches);
     free(result);

@@ -140,7 +140,7 @@ static void start_save(struct history *history)
     struct kv_stats stats;
     kv_stats(history->kv, &stats);
     history->memory_then = stats.memory_bytes;
-    history->dead += kv_has_dead(history->kv);
+    history->dead += kv_has_expired(history->kv);
 }
 
 /* The save has ended: load it, bring it up to now, and go on with that one. */

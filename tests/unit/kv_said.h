@@ -124,17 +124,17 @@ static struct kv_op make(const struct said *said)
 
 struct heard {
     uint64_t size;
-    struct kv_answer first, last;
+    struct kv_reply first, last;
 };
 
-static void hear(void *context, const struct kv_answer *answer)
+static void hear(void *context, const struct kv_reply *answer)
 {
     struct heard *heard = (struct heard *)context;
 
     if (heard->size == 0)
         heard->first = *answer;
     heard->last = *answer;
-    heard->size += JOB_ANSWER_BYTES + answer->size;
+    heard->size += OP_REPLY_BYTES + answer->size;
 }
 
 static struct heard run(const struct said *said)

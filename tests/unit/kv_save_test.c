@@ -301,7 +301,7 @@ START_TEST(what_is_dead_and_not_yet_taken_back_is_saved_too)
     for (unsigned i = 0; i < keys; i++)
         set_before(kv, &moment, &expiring, i);
     kv_begin(kv, 100);
-    ck_assert(kv_has_dead(kv));
+    ck_assert(kv_has_expired(kv));
     /* Which of them have been taken back, nobody can say from outside: those are not handed out. */
     kv_save_start(kv, check_item, &moment, &moment.image);
     ck_assert_uint_eq(moment.image.keys, keys - KV_EXPIRE_MAX);

@@ -77,14 +77,14 @@ static void drop(int kv, uint32_t i)
 }
 
 /* An array of two: cursor, array of keys. */
-static void hear_scan(void *context, const struct kv_answer *answer)
+static void hear_scan(void *context, const struct kv_reply *answer)
 {
     char text[32] = "";
     unsigned group, i;
     (void)context;
-    if (answer->type == KV_ANSWER_ERROR)
+    if (answer->type == KV_REPLY_ERROR)
         ck_abort_msg("error %d", answer->error);
-    if (answer->type == KV_ANSWER_ARRAY) {
+    if (answer->type == KV_REPLY_ARRAY) {
         world.keys = (uint64_t)answer->number;
         world.answers++;
         return;
@@ -260,12 +260,12 @@ END_TEST
 /* Keys and a pattern that are made to take long: a call goes as far as it can, and one that can do nothing says
  * so. */
 struct heard {
-    enum kv_answer_type type;
+    enum kv_reply_type type;
     enum kv_error error;
     uint64_t keys;
 };
 
-static void hear(void *context, const struct kv_answer *answer)
+static void hear(void *context, const struct kv_reply *answer)
 {
     struct heard *heard = (struct heard *)context;
     if (heard->keys++ > 0)
@@ -300,7 +300,7 @@ START_TEST(a_pattern_that_takes_too_long_is_an_error)
         };
         ck_assert(kv_op_is_valid(&op));
         kv_ask(world.kv[0], &op, 0, &listener);
-        ck_assert_int_eq(heard.type, KV_ANSWER_ERROR);
+        ck_assert_int_eq(heard.type, KV_REPLY_ERROR);
         ck_assert_int_eq(heard.error, KV_TOO_MANY);
     }
     end();
@@ -309,15 +309,15 @@ END_TEST
 
 /* -- FIND and RANDOM ---------------------------------------------------------------------------- */
 
-static void hear_key(void *context, const struct kv_answer *answer)
+static void hear_key(void *context, const struct kv_reply *answer)
 {
     (void)context;
     world.answers = 1;
-    if (answer->type == KV_ANSWER_NULL)
+    if (answer->type == KV_REPLY_NULL)
         world.keys = UINT64_MAX;
-    else if (answer->type == KV_ANSWER_ERROR)
+    else if (answer->type == KV_REPLY_ERROR)
         world.cursor = 1 + (uint64_t)answer->error;
-    else if (answer->type == KV_ANSWER_BYTES) {
+    else if (answer->type == KV_REPLY_BYTES) {
         world.answers = 2;
         world.keys = 0;
         hear_scan(NULL, answer);
@@ -350,11 +350,11 @@ START_TEST(all_keys_are_found_unless_the_answer_is_too_long)
     for (uint32_t i = KEYS_MAX; i < 70000; i++)
         set(0, i, 1);
     kv_begin(world.kv[0], 1); /* most of these stay, as dead keys */
-    kv_set_limits(world.kv[0], &(struct kv_limits){ .answer_max = 32 * KEYS_MAX });
+    kv_set_limits(world.kv[0], &(struct kv_limits){ .reply_max = 32 * KEYS_MAX });
     find_all();
     ck_assert_uint_eq(world.cursor, 0);
     ck_assert_uint_eq(world.told[KEYS_MAX - 1], 2);
-    kv_set_limits(world.kv[0], &(struct kv_limits){ .answer_max = 16 * KEYS_MAX });
+    kv_set_limits(world.kv[0], &(struct kv_limits){ .reply_max = 16 * KEYS_MAX });
     find_all();
     ck_assert_uint_eq(world.cursor, 1 + KV_TOO_MUCH);
     end();

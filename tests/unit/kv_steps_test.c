@@ -60,7 +60,7 @@ static void open_large(void)
                                        .breath_steps = BREATH_STEPS };
     kv = kv_new(&allocator, hash_key);
     kv_set_limits(kv, &(struct kv_limits){ true, UINT64_MAX });
-    RUN(SET_MANY, "{30000 k% v");
+    RUN(MSET, "{30000 k% v");
     RUN(SET, "b *100000");
     RUN(LPUSH, "L {15000 m% x");
     RUN(SADD, "S {30000 m%");
@@ -200,7 +200,7 @@ static uint64_t measure(const struct kv_op *op)
     kv_op_apply(kv, op, &(struct kv_listener){ hear, &heard });
     breathe(NULL);
     breathed_ns = 0;
-    ck_assert_msg(heard.first.type != KV_ANSWER_ERROR, "opcode %d fails", op->opcode);
+    ck_assert_msg(heard.first.type != KV_REPLY_ERROR, "opcode %d fails", op->opcode);
     return processor_ns() - began_ns;
 }
 

@@ -117,7 +117,7 @@ static void die_in_a_queue(struct kv *kv)
     kv_begin(kv, 1100);
     kv_stats(kv, &after);
     ck_assert_uint_eq(after.keys, before.keys);
-    ck_assert(kv_has_dead(kv));
+    ck_assert(kv_has_expired(kv));
 }
 
 START_TEST(cas_compares_the_version_of_what_is_alive)
@@ -188,7 +188,7 @@ START_TEST(a_key_dies_when_the_clock_reaches_its_expiry_and_not_before)
     kv_begin(kv, 1499);
     ck_assert(get(kv, "a", &value));
     ck_assert_uint_eq(value.expires_ms, 1500);
-    ck_assert(!kv_has_dead(kv));
+    ck_assert(!kv_has_expired(kv));
     kv_begin(kv, 1500);
     ck_assert(!get(kv, "a", &value));
     ck_assert_uint_eq(key_count(kv), 0);
@@ -283,7 +283,7 @@ START_TEST(a_dead_key_is_gone_for_everyone_before_its_memory_is)
     uint64_t version = set(kv, A_KEY, "new", 0).version; /* replaces the dead one */
     ck_assert_uint_eq(key_count(kv), 1);
     ck_assert_int_eq(visits_of_slot(kv, A_KEY), 1);
-    ck_assert(!kv_has_dead(kv));
+    ck_assert(!kv_has_expired(kv));
     kv_begin(kv, 5000);
     ck_assert(get(kv, A_KEY, &value));
     ck_assert_uint_eq(value.version, version);
@@ -304,10 +304,10 @@ START_TEST(one_begin_takes_back_no_more_than_the_limit)
     ck_assert_uint_eq(key_count(kv), 2 * KV_EXPIRE_MAX);
     kv_begin(kv, 100);
     ck_assert_uint_eq(key_count(kv), KV_EXPIRE_MAX);
-    ck_assert(kv_has_dead(kv));
+    ck_assert(kv_has_expired(kv));
     kv_begin(kv, 100);
     ck_assert_uint_eq(key_count(kv), 0);
-    ck_assert(!kv_has_dead(kv));
+    ck_assert(!kv_has_expired(kv));
     close_kv(kv, &counting);
 }
 END_TEST

@@ -140,30 +140,30 @@ END_TEST
 #define HIGHEST BYTES("\xff\xff\xff\xff\xff\xff\xff\xff\xff\xff\xff\xff\xff\xff\xff\xff")
 #define GROUP BYTES("jobs"), BYTES("workers")
 
-static void note_first(void *context, const struct kv_answer *answer)
+static void note_first(void *context, const struct kv_reply *answer)
 {
-    enum kv_answer_type *first = (enum kv_answer_type *)context;
+    enum kv_reply_type *first = (enum kv_reply_type *)context;
 
-    if (*first == KV_ANSWER_OK)
+    if (*first == KV_REPLY_OK)
         *first = answer->type;
 }
 
 /* What XREADGROUP answers: streams, or a null array. */
-static enum kv_answer_type read_group(struct kv *kv, const struct kv_argument *after)
+static enum kv_reply_type read_group(struct kv *kv, const struct kv_argument *after)
 {
     const struct kv_argument arguments[] = { BYTES("jobs"), *after, BYTES("workers"), BYTES("me") };
     const struct kv_op made = make(KV_OP_XREADGROUP, arguments, 4, (int64_t[]){ 0, 0 });
-    enum kv_answer_type first = KV_ANSWER_OK;
+    enum kv_reply_type first = KV_REPLY_OK;
 
     kv_op_apply(kv, &made, &(struct kv_listener){ .tell = note_first, .context = &first });
     return first;
 }
 
-static void keep_number(void *context, const struct kv_answer *answer)
+static void keep_number(void *context, const struct kv_reply *answer)
 {
     int64_t *number = (int64_t *)context;
 
-    *number = answer->type == KV_ANSWER_NUMBER ? answer->number : -1;
+    *number = answer->type == KV_REPLY_NUMBER ? answer->number : -1;
 }
 
 /* -1: there is no such group. */
@@ -189,9 +189,9 @@ START_TEST(a_group_reads_the_highest_id_once)
     op(kv, KV_OP_XGROUP, (struct kv_argument[]){ GROUP, LOWEST }, 3, (int64_t[]){ 0, 0 });
     ck_assert_int_eq(count_unread(kv, &(struct kv_argument)BYTES("others")), -1);
     ck_assert_int_eq(count_unread(kv, &(struct kv_argument)BYTES("workers")), 1);
-    ck_assert_int_eq(read_group(kv, &(struct kv_argument)BYTES("")), KV_ANSWER_STREAMS);
+    ck_assert_int_eq(read_group(kv, &(struct kv_argument)BYTES("")), KV_REPLY_STREAMS);
     ck_assert_int_eq(count_unread(kv, &(struct kv_argument)BYTES("workers")), 0);
-    ck_assert_int_eq(read_group(kv, &(struct kv_argument)BYTES("")), KV_ANSWER_NULL_ARRAY);
+    ck_assert_int_eq(read_group(kv, &(struct kv_argument)BYTES("")), KV_REPLY_NULL_ARRAY);
     kv_free(kv);
 }
 END_TEST
@@ -207,10 +207,10 @@ static const struct {
     { 2, 2000000, { 1, 1, 0 } },
 };
 
-static void count_entries(void *context, const struct kv_answer *answer)
+static void count_entries(void *context, const struct kv_reply *answer)
 {
     *(uint32_t *)context +=
-        answer->type == KV_ANSWER_BYTES && answer->size == 1 && *answer->bytes == 'f';
+        answer->type == KV_REPLY_BYTES && answer->size == 1 && *answer->bytes == 'f';
 }
 
 START_TEST(a_backlog_is_given_in_parts)

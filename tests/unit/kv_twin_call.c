@@ -27,7 +27,7 @@ void heard_add(struct heard *heard, const void *bytes, size_t size)
     heard->size += size;
 }
 
-void heard_tell(void *context, const struct kv_answer *answer)
+void heard_tell(void *context, const struct kv_reply *answer)
 {
     struct heard *heard = (struct heard *)context;
     const int64_t head[] = { answer->type, answer->error, answer->number, answer->size };
@@ -105,7 +105,7 @@ static void set(struct seen *seen)
     if (has(seen, KV_WITH_OLD))
         say_value(seen->heard, seen->item);
     else if (is_refused)
-        say(seen->heard, KV_ANSWER_NULL);
+        say(seen->heard, KV_REPLY_NULL);
     if (is_refused)
         return;
     if (has(seen, KV_KEEP_EXPIRY) && seen->item != NULL)
@@ -113,8 +113,8 @@ static void set(struct seen *seen)
     twin_put(seen->twin, seen->key, value->bytes, value->size,
              dead_or_later(seen->twin, expires_ms));
     if (!has(seen, KV_WITH_OLD))
-        heard_tell(seen->heard, &(struct kv_answer){ .type = KV_ANSWER_OK,
-                                                     .number = (int64_t)seen->twin->last_version });
+        heard_tell(seen->heard, &(struct kv_reply){ .type = KV_REPLY_OK,
+                                                    .number = (int64_t)seen->twin->last_version });
 }
 
 static void set_many(struct seen *seen)
@@ -137,7 +137,7 @@ static void set_many(struct seen *seen)
     if (has(seen, KV_IF_ABSENT))
         say_number(seen->heard, 1);
     else
-        say(seen->heard, KV_ANSWER_OK);
+        say(seen->heard, KV_REPLY_OK);
 }
 
 static void delete_keys(struct seen *seen)
@@ -280,7 +280,7 @@ static void change_fields(struct seen *seen)
             continue;
         }
         if (!naive_change(&field, (int64_t)was, &becomes)) {
-            say(seen->heard, KV_ANSWER_NULL);
+            say(seen->heard, KV_REPLY_NULL);
             continue;
         }
         say_number(seen->heard, field.action == KV_FIELD_SET ? (int64_t)was : becomes);
@@ -364,7 +364,7 @@ static void get_expire(struct seen *seen)
 {
     wide expires_ms;
     if (seen->item == NULL) {
-        say(seen->heard, KV_ANSWER_NULL);
+        say(seen->heard, KV_REPLY_NULL);
         return;
     }
     if (!when_later(seen, &expires_ms))
@@ -387,7 +387,7 @@ static void rename_key(struct seen *seen)
     if (has(seen, KV_IF_ABSENT))
         say_number(seen->heard, may);
     else
-        say(seen->heard, KV_ANSWER_OK);
+        say(seen->heard, KV_REPLY_OK);
     if (!may || to == seen->key)
         return;
     twin_copy(seen->twin, to, seen->item, seen->item->expires_ms);
@@ -420,7 +420,7 @@ static void swap(struct seen *seen)
         *one = *other;
         *other = was_one;
     }
-    say(seen->heard, KV_ANSWER_OK);
+    say(seen->heard, KV_REPLY_OK);
 }
 
 static void set_version(struct seen *seen)
@@ -430,9 +430,9 @@ static void set_version(struct seen *seen)
     if (too_long(seen, seen->arguments[1].size) || !when_later(seen, &expires_ms))
         return;
     if (version != (uint64_t)seen->op->numbers[1]) {
-        heard_tell(seen->heard, &(struct kv_answer){ .type = KV_ANSWER_ERROR,
-                                                     .error = KV_OTHER_VERSION,
-                                                     .number = (int64_t)version });
+        heard_tell(seen->heard, &(struct kv_reply){ .type = KV_REPLY_ERROR,
+                                                    .error = KV_OTHER_VERSION,
+                                                    .number = (int64_t)version });
         return;
     }
     twin_put(seen->twin, seen->key, seen->arguments[1].bytes, seen->arguments[1].size,
@@ -448,7 +448,7 @@ static void together(struct seen *seen)
         twin_use(seen->twin, version->size == 9 ? version->bytes[8] : 0);
         const struct twin_item *item = twin_alive(seen->twin, key_at(seen, i));
         if (bytes_load(version->bytes, 8) != (item != NULL ? item->version : 0)) {
-            say(seen->heard, KV_ANSWER_NULL_ARRAY);
+            say(seen->heard, KV_REPLY_NULL_ARRAY);
             return;
         }
     }
@@ -545,7 +545,7 @@ static void expiry(struct seen *seen)
 static void get_version(struct seen *seen)
 {
     if (seen->item == NULL) {
-        say(seen->heard, KV_ANSWER_NULL);
+        say(seen->heard, KV_REPLY_NULL);
         return;
     }
     say_array(seen->heard, 3);
@@ -730,16 +730,16 @@ static void clear(struct seen *seen)
             if (seen->op->numbers[0] == 1 || d == seen->op->database)
                 twin_forget(seen->twin, i);
     }
-    say(seen->heard, KV_ANSWER_OK);
+    say(seen->heard, KV_REPLY_OK);
 }
 
 static void publish(struct seen *seen)
 {
     const struct kv_argument *channel = &seen->arguments[0];
-    heard_tell(seen->heard, &(struct kv_answer){ .type = KV_ANSWER_NUMBER,
-                                                 .number = seen->op->numbers[0],
-                                                 .bytes = channel->bytes,
-                                                 .size = channel->size });
+    heard_tell(seen->heard, &(struct kv_reply){ .type = KV_REPLY_NUMBER,
+                                                .number = seen->op->numbers[0],
+                                                .bytes = channel->bytes,
+                                                .size = channel->size });
 }
 
 static void count_keys(struct seen *seen)
@@ -796,7 +796,7 @@ static bool change(struct seen *seen)
         return together(seen), true;
     case KV_OP_SET_UNIX_TIME:
         seen->twin->unix_ms = seen->op->numbers[0];
-        return say(seen->heard, KV_ANSWER_OK), true;
+        return say(seen->heard, KV_REPLY_OK), true;
     case KV_OP_PUBLISH:
         return publish(seen), true;
     default:
@@ -821,22 +821,22 @@ static void read_it(struct seen *seen)
         return;
     case KV_OP_GETRANGE:
         if (range(seen, seen->size, true, &from, &to))
-            say_bytes(seen->heard, KV_ANSWER_BYTES, seen->value + from, (size_t)(to - from + 1));
+            say_bytes(seen->heard, KV_REPLY_BYTES, seen->value + from, (size_t)(to - from + 1));
         else
-            say_bytes(seen->heard, KV_ANSWER_BYTES, "", 0);
+            say_bytes(seen->heard, KV_REPLY_BYTES, "", 0);
         return;
     case KV_OP_TTL:
         expiry(seen);
         return;
     case KV_OP_TYPE:
-        say_word(seen->heard, KV_ANSWER_WORD,
-                 seen->item == NULL                       ? "none"
-                 : seen->item->type == KV_TYPE_HASH       ? "hash"
-                 : seen->item->type == KV_TYPE_SET        ? "set"
-                 : seen->item->type == KV_TYPE_LIST       ? "list"
-                 : seen->item->type == KV_TYPE_SORTED_SET ? "zset"
-                 : seen->item->type == KV_TYPE_STREAM     ? "stream"
-                                                          : "string");
+        say_word(seen->heard, KV_REPLY_STATUS,
+                 seen->item == NULL                   ? "none"
+                 : seen->item->type == KV_TYPE_HASH   ? "hash"
+                 : seen->item->type == KV_TYPE_SET    ? "set"
+                 : seen->item->type == KV_TYPE_LIST   ? "list"
+                 : seen->item->type == KV_TYPE_ZSET   ? "zset"
+                 : seen->item->type == KV_TYPE_STREAM ? "stream"
+                                                      : "string");
         return;
     case KV_OP_GETBIT:
         say_number(seen->heard, bit(seen, seen->op->numbers[0]));
@@ -855,19 +855,19 @@ static void read_it(struct seen *seen)
         return;
     case KV_OP_OBJECT_ENCODING:
         if (seen->item == NULL)
-            say(seen->heard, KV_ANSWER_NULL);
+            say(seen->heard, KV_REPLY_NULL);
         else if (seen->item->type == KV_TYPE_STREAM)
-            say_word(seen->heard, KV_ANSWER_BYTES, "stream");
+            say_word(seen->heard, KV_REPLY_BYTES, "stream");
         else if (seen->item->type != KV_TYPE_STRING)
-            say_word(seen->heard, KV_ANSWER_BYTES,
-                     !seen->item->is_large                    ? "listpack"
-                     : seen->item->type == KV_TYPE_LIST       ? "quicklist"
-                     : seen->item->type == KV_TYPE_SORTED_SET ? "skiplist"
-                                                              : "hashtable");
+            say_word(seen->heard, KV_REPLY_BYTES,
+                     !seen->item->is_large              ? "listpack"
+                     : seen->item->type == KV_TYPE_LIST ? "quicklist"
+                     : seen->item->type == KV_TYPE_ZSET ? "skiplist"
+                                                        : "hashtable");
         else if (number_of(seen, &from))
-            say_word(seen->heard, KV_ANSWER_BYTES, "int");
+            say_word(seen->heard, KV_REPLY_BYTES, "int");
         else
-            say_word(seen->heard, KV_ANSWER_BYTES, seen->size > 44 ? "raw" : "embstr");
+            say_word(seen->heard, KV_REPLY_BYTES, seen->size > 44 ? "raw" : "embstr");
         return;
     case KV_OP_LCS:
         common(seen);
@@ -896,7 +896,7 @@ static bool has_wrong_type(const struct seen *seen)
         if (item != NULL && item->type != (type == 's'   ? KV_TYPE_STRING
                                            : type == 'h' ? KV_TYPE_HASH
                                            : type == 'l' ? KV_TYPE_LIST
-                                           : type == 'z' ? KV_TYPE_SORTED_SET
+                                           : type == 'z' ? KV_TYPE_ZSET
                                            : type == 'x' ? KV_TYPE_STREAM
                                                          : KV_TYPE_SET))
             return true;

@@ -10,7 +10,7 @@ struct heard {
     uint8_t *bytes;
     size_t size, capacity;
 };
-void heard_tell(void *context, const struct kv_answer *answer);
+void heard_tell(void *context, const struct kv_reply *answer);
 void heard_add(struct heard *heard, const void *bytes, size_t size); /* of others that were heard */
 void heard_release(struct heard *heard);
 

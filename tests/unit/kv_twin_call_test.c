@@ -145,8 +145,8 @@ static void check_call(struct run *run, const struct kv_op *op, int step)
     check_cost(run, &cost, bytes, longest, &heard, (int)op->opcode);
     int64_t type;
     memcpy(&type, heard.bytes, sizeof(type));
-    run->errors += type == KV_ANSWER_ERROR;
-    run->nulls += type == KV_ANSWER_NULL || type == KV_ANSWER_NULL_ARRAY;
+    run->errors += type == KV_REPLY_ERROR;
+    run->nulls += type == KV_REPLY_NULL || type == KV_REPLY_NULL_ARRAY;
     heard_release(&heard);
     heard_release(&expected);
 }

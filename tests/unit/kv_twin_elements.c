@@ -24,7 +24,7 @@ static void write_list(const struct seen *seen)
 
 static void say_argument(const struct seen *seen, const struct kv_argument *bytes)
 {
-    say_bytes(seen->heard, KV_ANSWER_BYTES, bytes->bytes, bytes->size);
+    say_bytes(seen->heard, KV_REPLY_BYTES, bytes->bytes, bytes->size);
 }
 
 static bool any_too_long(const struct seen *seen)
@@ -58,7 +58,7 @@ static void put(struct seen *seen, uint32_t step)
     if (has_changed)
         write_list(seen);
     if (has(seen, KV_AS_WORD))
-        say(seen->heard, KV_ANSWER_OK);
+        say(seen->heard, KV_REPLY_OK);
     else
         say_number(seen->heard, added);
 }
@@ -127,7 +127,7 @@ static void pop(struct seen *seen)
     if (has(seen, KV_TO_GIVEN))
         say_array(seen->heard, list.count - left);
     else if (list.count == 0)
-        say(seen->heard, KV_ANSWER_NULL);
+        say(seen->heard, KV_REPLY_NULL);
     while (list.count > left) {
         const struct kv_argument name = list.elements[below(list.count, &random)].name;
         say_argument(seen, &name);
@@ -199,8 +199,8 @@ static void say_all(const struct seen *seen, const struct twin_list *elements)
 {
     bool has_names = !has(seen, KV_ONLY_VALUES), has_values = !has(seen, KV_ONLY_NAMES);
     bool is_map = elements->type == KV_TYPE_HASH && has_names && has_values;
-    heard_tell(seen->heard, &(struct kv_answer){ .type = is_map ? KV_ANSWER_MAP : KV_ANSWER_ARRAY,
-                                                 .number = elements->count });
+    heard_tell(seen->heard, &(struct kv_reply){ .type = is_map ? KV_REPLY_MAP : KV_REPLY_ARRAY,
+                                                .number = elements->count });
     for (uint32_t i = 0; i < elements->count; i++) {
         if (has_names)
             say_argument(seen, &elements->elements[i].name);
@@ -224,7 +224,7 @@ static void get(struct seen *seen, bool is_array)
         else if (i < list.count)
             say_argument(seen, &list.elements[i].value);
         else
-            say(seen->heard, KV_ANSWER_NULL);
+            say(seen->heard, KV_REPLY_NULL);
     }
 }
 

@@ -276,7 +276,7 @@ static void change_group(const struct seen *seen)
         group.last = third->size > 0 ? id_of(third) : last_id();
         group.read_1 = (uint64_t)seen->op->numbers[1];
         write_group(name, &group);
-        say(seen->heard, KV_ANSWER_OK);
+        say(seen->heard, KV_REPLY_OK);
         write_stream(seen);
         return;
     }
@@ -340,7 +340,7 @@ static void say_or_null(const struct seen *seen, const struct id *id)
     }
     say_array(seen->heard, 2);
     say_id(seen, id);
-    say(seen->heard, KV_ANSWER_NULL_ARRAY);
+    say(seen->heard, KV_REPLY_NULL_ARRAY);
 }
 
 static void read_one(const struct seen *seen, uint32_t n, bool is_told)
@@ -356,8 +356,8 @@ static void read_one(const struct seen *seen, uint32_t n, bool is_told)
     list[1] = now;
     if (is_told) {
         const uint32_t count = list_told(seen, n, &group, list[0], ids);
-        heard_tell(seen->heard, &(struct kv_answer){ .type = KV_ANSWER_STREAM, .number = 2 });
-        say_bytes(seen->heard, KV_ANSWER_BYTES, seen->arguments[n].bytes, seen->arguments[n].size);
+        heard_tell(seen->heard, &(struct kv_reply){ .type = KV_REPLY_STREAM, .number = 2 });
+        say_bytes(seen->heard, KV_REPLY_BYTES, seen->arguments[n].bytes, seen->arguments[n].size);
         say_array(seen->heard, count);
         for (uint32_t i = 0; i < count; i++) {
             say_or_null(seen, &ids[i]);
@@ -399,9 +399,9 @@ static void read_groups(const struct seen *seen)
     if (!has_all)
         say_error(seen->heard, KV_NO_GROUP);
     else if (told == 0)
-        say(seen->heard, KV_ANSWER_NULL_ARRAY);
+        say(seen->heard, KV_REPLY_NULL_ARRAY);
     else
-        heard_tell(seen->heard, &(struct kv_answer){ .type = KV_ANSWER_STREAMS, .number = told });
+        heard_tell(seen->heard, &(struct kv_reply){ .type = KV_REPLY_STREAMS, .number = told });
     for (uint32_t n = 0; n < seen->op->count && has_all; n += 4) {
         read_stream(twin_alive(seen->twin, key_at(seen, n)));
         read_one(seen, n, are_told[n]);
@@ -522,7 +522,7 @@ static void claim_entries(const struct seen *seen)
 
 static void say_text(const struct seen *seen, const struct kv_argument *text)
 {
-    say_bytes(seen->heard, KV_ANSWER_BYTES, text->bytes, text->size);
+    say_bytes(seen->heard, KV_REPLY_BYTES, text->bytes, text->size);
 }
 
 static void say_summary(const struct seen *seen, const struct group *group)
@@ -533,9 +533,9 @@ static void say_summary(const struct seen *seen, const struct group *group)
     say_array(seen->heard, 4);
     say_number(seen->heard, all);
     if (all == 0) {
-        say(seen->heard, KV_ANSWER_NULL);
-        say(seen->heard, KV_ANSWER_NULL);
-        say(seen->heard, KV_ANSWER_NULL_ARRAY);
+        say(seen->heard, KV_REPLY_NULL);
+        say(seen->heard, KV_REPLY_NULL);
+        say(seen->heard, KV_REPLY_NULL_ARRAY);
         return;
     }
     say_id(seen, &ids[0]);
@@ -561,7 +561,7 @@ static void say_summary(const struct seen *seen, const struct group *group)
             char text[16];
             say_array(seen->heard, 2);
             say_text(seen, &(struct kv_argument){ name->bytes + front, name->size - front });
-            say_bytes(seen->heard, KV_ANSWER_BYTES, text,
+            say_bytes(seen->heard, KV_REPLY_BYTES, text,
                       (size_t)snprintf(text, sizeof(text), "%u", count));
         }
     }

@@ -27,7 +27,7 @@ static void insert(uint32_t place, const struct kv_argument *element)
 static void say_element(const struct seen *seen, uint32_t place)
 {
     const struct kv_argument *name = &list.elements[place].name;
-    say_bytes(seen->heard, KV_ANSWER_BYTES, name->bytes, name->size);
+    say_bytes(seen->heard, KV_REPLY_BYTES, name->bytes, name->size);
 }
 
 static bool any_too_long(const struct seen *seen, uint32_t first)
@@ -93,18 +93,18 @@ static void pop_first(const struct seen *seen)
         if (list.count == 0)
             continue;
         say_array(seen->heard, 2);
-        say_bytes(seen->heard, KV_ANSWER_BYTES, seen->arguments[i].bytes, seen->arguments[i].size);
+        say_bytes(seen->heard, KV_REPLY_BYTES, seen->arguments[i].bytes, seen->arguments[i].size);
         pop(seen, key);
         return;
     }
-    say(seen->heard, KV_ANSWER_NULL_ARRAY);
+    say(seen->heard, KV_REPLY_NULL_ARRAY);
 }
 
 static void move(const struct seen *seen)
 {
     int to = key_at(seen, 1);
     if (list.count == 0) {
-        say(seen->heard, KV_ANSWER_NULL);
+        say(seen->heard, KV_REPLY_NULL);
         return;
     }
     uint32_t place = has(seen, KV_AT_RIGHT) ? list.count - 1 : 0;
@@ -134,7 +134,7 @@ static void set_at(const struct seen *seen)
     }
     twin_splice(&list, (uint32_t)place, 1, &(struct twin_element){ .name = seen->arguments[1] });
     write_list(seen, seen->key);
-    say(seen->heard, KV_ANSWER_OK);
+    say(seen->heard, KV_REPLY_OK);
 }
 
 static void insert_beside(const struct seen *seen)
@@ -179,7 +179,7 @@ static void trim(const struct seen *seen)
         twin_splice(&list, 0, (uint32_t)from, NULL);
     if (list.count < before)
         write_list(seen, seen->key);
-    say(seen->heard, KV_ANSWER_OK);
+    say(seen->heard, KV_REPLY_OK);
 }
 
 static void range(const struct seen *seen)
@@ -210,7 +210,7 @@ static void find(const struct seen *seen)
     if (has(seen, KV_TO_GIVEN))
         say_array(seen->heard, (uint32_t)found);
     else if (found == 0)
-        say(seen->heard, KV_ANSWER_NULL);
+        say(seen->heard, KV_REPLY_NULL);
     for (int64_t i = 0; i < found; i++)
         say_number(seen->heard, places[first + i]);
 }
@@ -227,7 +227,7 @@ bool twin_call_lists(struct seen *seen)
         return push(seen), true;
     case KV_OP_LPOP:
         if (list.count == 0)
-            say(seen->heard, has(seen, KV_TO_GIVEN) ? KV_ANSWER_NULL_ARRAY : KV_ANSWER_NULL);
+            say(seen->heard, has(seen, KV_TO_GIVEN) ? KV_REPLY_NULL_ARRAY : KV_REPLY_NULL);
         else
             pop(seen, seen->key);
         return true;
@@ -248,7 +248,7 @@ bool twin_call_lists(struct seen *seen)
         if (place >= 0 && place < list.count)
             say_element(seen, (uint32_t)place);
         else
-            say(seen->heard, KV_ANSWER_NULL);
+            say(seen->heard, KV_REPLY_NULL);
         return true;
     case KV_OP_LRANGE:
         return range(seen), true;

@@ -14,11 +14,11 @@ static struct twin_list list;
 static void say_element(const struct seen *seen, const struct twin_element *element,
                         bool with_value)
 {
-    say_bytes(seen->heard, KV_ANSWER_BYTES, element->name.bytes, element->name.size);
-    if (with_value && list.type == KV_TYPE_SORTED_SET)
+    say_bytes(seen->heard, KV_REPLY_BYTES, element->name.bytes, element->name.size);
+    if (with_value && list.type == KV_TYPE_ZSET)
         twin_say_score(seen, twin_score_of(element));
     else if (with_value)
-        say_bytes(seen->heard, KV_ANSWER_BYTES, element->value.bytes, element->value.size);
+        say_bytes(seen->heard, KV_REPLY_BYTES, element->value.bytes, element->value.size);
 }
 
 /* -- At random ---------------------------------------------------------------------------------- */
@@ -69,13 +69,13 @@ static void say_some(const struct seen *seen)
         told = 0;
     if (has_count)
         heard_tell(seen->heard,
-                   &(struct kv_answer){ .type = with_values ? KV_ANSWER_PAIRS : KV_ANSWER_ARRAY,
-                                        .number = told });
+                   &(struct kv_reply){ .type = with_values ? KV_REPLY_PAIRS : KV_REPLY_ARRAY,
+                                       .number = told });
     else if (told == 0)
-        say(seen->heard, KV_ANSWER_NULL);
+        say(seen->heard, KV_REPLY_NULL);
     for (int64_t i = 0; i < told; i++) {
         if (with_values)
-            heard_tell(seen->heard, &(struct kv_answer){ .type = KV_ANSWER_PAIR, .number = 2 });
+            heard_tell(seen->heard, &(struct kv_reply){ .type = KV_REPLY_PAIR, .number = 2 });
         say_element(seen, &list.elements[chosen((uint32_t)i, wanted < 0, &random)], with_values);
     }
 }
@@ -123,7 +123,7 @@ static void scan(const struct seen *seen)
     }
     say_array(seen->heard, 2);
     (void)snprintf(text, sizeof text, "%" PRIu32, cursor);
-    say_word(seen->heard, KV_ANSWER_BYTES, text);
+    say_word(seen->heard, KV_REPLY_BYTES, text);
     say_array(seen->heard, (to - from) * (list.type == KV_TYPE_SET ? 1 : 2));
     for (uint32_t i = from; i < to; i++)
         say_element(seen, &list.elements[i], list.type != KV_TYPE_SET);
@@ -137,7 +137,7 @@ bool twin_call_samples(struct seen *seen)
     } rows[] = {
         { KV_OP_HRANDFIELD, KV_OP_HSCAN, KV_TYPE_HASH },
         { KV_OP_SRANDMEMBER, KV_OP_SSCAN, KV_TYPE_SET },
-        { KV_OP_ZRANDMEMBER, KV_OP_ZSCAN, KV_TYPE_SORTED_SET },
+        { KV_OP_ZRANDMEMBER, KV_OP_ZSCAN, KV_TYPE_ZSET },
     };
 
     for (size_t i = 0; i < sizeof rows / sizeof rows[0]; i++) {

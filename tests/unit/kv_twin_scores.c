@@ -72,19 +72,19 @@ void twin_say_score(const struct seen *seen, double score)
 {
     int64_t bits;
     memcpy(&bits, &score, 8);
-    heard_tell(seen->heard, &(struct kv_answer){ .type = KV_ANSWER_SCORE, .number = bits });
+    heard_tell(seen->heard, &(struct kv_reply){ .type = KV_REPLY_SCORE, .number = bits });
 }
 
 static void say_member(const struct seen *seen, const struct twin_element *member, bool has_score)
 {
-    say_bytes(seen->heard, KV_ANSWER_BYTES, member->name.bytes, member->name.size);
+    say_bytes(seen->heard, KV_REPLY_BYTES, member->name.bytes, member->name.size);
     if (has_score)
         twin_say_score(seen, twin_score_of(member));
 }
 
-static void say_count(const struct seen *seen, enum kv_answer_type type, int64_t count)
+static void say_count(const struct seen *seen, enum kv_reply_type type, int64_t count)
 {
-    heard_tell(seen->heard, &(struct kv_answer){ .type = type, .number = count });
+    heard_tell(seen->heard, &(struct kv_reply){ .type = type, .number = count });
 }
 
 static void add(const struct seen *seen)
@@ -115,7 +115,7 @@ static void add(const struct seen *seen)
                           (exists && has(seen, KV_IF_LATER) && score <= old) ||
                           (exists && has(seen, KV_IF_EARLIER) && score >= old);
         if (has(seen, KV_ADD_SCORE) && is_refused)
-            say(seen->heard, KV_ANSWER_NULL);
+            say(seen->heard, KV_REPLY_NULL);
         else if (has(seen, KV_ADD_SCORE))
             twin_say_score(seen, score);
         if (is_refused || (exists && old == score))
@@ -203,19 +203,19 @@ static void range(const struct seen *seen)
     enum kv_opcode opcode = seen->op->opcode;
     bool with_scores = has(seen, KV_WITH_VALUES);
     if (opcode == KV_OP_ZRANGESTORE)
-        twin_read_list(twin_alive(seen->twin, key_at(seen, 1)), KV_TYPE_SORTED_SET, &set);
+        twin_read_list(twin_alive(seen->twin, key_at(seen, 1)), KV_TYPE_ZSET, &set);
     uint32_t count = collect(seen, places);
     if (opcode == KV_OP_ZRANGE) {
-        say_count(seen, with_scores ? KV_ANSWER_PAIRS : KV_ANSWER_ARRAY, count);
+        say_count(seen, with_scores ? KV_REPLY_PAIRS : KV_REPLY_ARRAY, count);
         for (uint32_t i = 0; i < count; i++) {
             if (with_scores)
-                say_count(seen, KV_ANSWER_PAIR, 2);
+                say_count(seen, KV_REPLY_PAIR, 2);
             say_member(seen, &set.elements[places[i]], with_scores);
         }
         return;
     }
     say_number(seen->heard, count);
-    twin_read_list(NULL, KV_TYPE_SORTED_SET, &result);
+    twin_read_list(NULL, KV_TYPE_ZSET, &result);
     for (uint32_t i = 0; i < count && opcode == KV_OP_ZRANGESTORE; i++)
         put(&result, &set.elements[places[i]].name, twin_score_of(&set.elements[places[i]]));
     if (opcode == KV_OP_ZRANGESTORE)
@@ -228,13 +228,13 @@ static void range(const struct seen *seen)
 
 /* -- Popping ------------------------------------------------------------------------------------ */
 
-static void pop(const struct seen *seen, int key, int64_t wanted, enum kv_answer_type type)
+static void pop(const struct seen *seen, int key, int64_t wanted, enum kv_reply_type type)
 {
     if (wanted == 0 || set.count == 0)
         return;
     for (; wanted > 0 && set.count > 0; wanted--) {
         uint32_t i = has(seen, KV_AT_RIGHT) ? set.count - 1 : 0;
-        if (type != KV_ANSWER_OK)
+        if (type != KV_REPLY_OK)
             say_count(seen, type, 2);
         say_member(seen, &set.elements[i], true);
         twin_splice(&set, i, 1, NULL);
@@ -247,26 +247,26 @@ static void pop_one(const struct seen *seen)
     bool has_count = has(seen, KV_TO_GIVEN);
     int64_t wanted = has_count ? seen->op->numbers[1] : 1;
     int64_t size = wanted < set.count ? wanted : set.count;
-    say_count(seen, has_count ? KV_ANSWER_PAIRS : KV_ANSWER_ARRAY, has_count ? size : 2 * size);
-    pop(seen, seen->key, wanted, has_count ? KV_ANSWER_PAIR : KV_ANSWER_OK);
+    say_count(seen, has_count ? KV_REPLY_PAIRS : KV_REPLY_ARRAY, has_count ? size : 2 * size);
+    pop(seen, seen->key, wanted, has_count ? KV_REPLY_PAIR : KV_REPLY_OK);
 }
 
 static void pop_any(const struct seen *seen)
 {
     int64_t wanted = has(seen, KV_TO_GIVEN) ? seen->op->numbers[1] : 1;
     for (uint32_t i = 0; i < seen->op->count; i++) {
-        twin_read_list(twin_alive(seen->twin, key_at(seen, i)), KV_TYPE_SORTED_SET, &set);
+        twin_read_list(twin_alive(seen->twin, key_at(seen, i)), KV_TYPE_ZSET, &set);
         if (set.count == 0)
             continue;
         bool has_count = has(seen, KV_TO_GIVEN);
         say_array(seen->heard, has_count ? 2 : 3);
-        say_bytes(seen->heard, KV_ANSWER_BYTES, seen->arguments[i].bytes, seen->arguments[i].size);
+        say_bytes(seen->heard, KV_REPLY_BYTES, seen->arguments[i].bytes, seen->arguments[i].size);
         if (has_count)
             say_array(seen->heard, wanted < set.count ? (uint32_t)wanted : set.count);
-        pop(seen, key_at(seen, i), wanted, has_count ? KV_ANSWER_ARRAY : KV_ANSWER_OK);
+        pop(seen, key_at(seen, i), wanted, has_count ? KV_REPLY_ARRAY : KV_REPLY_OK);
         return;
     }
-    say(seen->heard, KV_ANSWER_NULL_ARRAY);
+    say(seen->heard, KV_REPLY_NULL_ARRAY);
 }
 
 /* -- Combining ---------------------------------------------------------------------------------- */
@@ -289,7 +289,7 @@ static double join(const struct seen *seen, double a, double b)
 static void read_source(const struct seen *seen, uint32_t pair, struct twin_list *list)
 {
     const struct twin_item *item = twin_alive(seen->twin, key_at(seen, 2 * pair));
-    twin_read_list(item, item != NULL ? item->type : KV_TYPE_SORTED_SET, list);
+    twin_read_list(item, item != NULL ? item->type : KV_TYPE_ZSET, list);
 }
 
 /* Scores are small whole numbers, or infinite: their order does not change the sum, but for that of
@@ -299,7 +299,7 @@ static void combine(const struct seen *seen, uint32_t first)
     static struct twin_list other;
     int64_t how = seen->op->numbers[0];
     uint32_t pairs = seen->op->count / 2;
-    twin_read_list(NULL, KV_TYPE_SORTED_SET, &result);
+    twin_read_list(NULL, KV_TYPE_ZSET, &result);
     for (uint32_t pair = first; pair < (how == KV_SETS_UNITE ? pairs : first + 1); pair++) {
         read_source(seen, pair, &set);
         for (uint32_t i = 0; i < set.count; i++) {
@@ -324,10 +324,10 @@ static void combine(const struct seen *seen, uint32_t first)
 static void say_result(const struct seen *seen)
 {
     bool with_scores = has(seen, KV_WITH_VALUES);
-    say_count(seen, with_scores ? KV_ANSWER_PAIRS : KV_ANSWER_ARRAY, result.count);
+    say_count(seen, with_scores ? KV_REPLY_PAIRS : KV_REPLY_ARRAY, result.count);
     for (uint32_t i = 0; i < result.count; i++) {
         if (with_scores)
-            say_count(seen, KV_ANSWER_PAIR, 2);
+            say_count(seen, KV_REPLY_PAIR, 2);
         say_member(seen, &result.elements[i], with_scores);
     }
 }
@@ -337,7 +337,7 @@ static bool read_members(const struct seen *seen, uint32_t key, struct twin_list
 {
     const struct twin_item *item = twin_alive(seen->twin, key_at(seen, key));
     enum kv_type type = item != NULL ? item->type : KV_TYPE_SET;
-    bool is_right = type == KV_TYPE_SET || type == KV_TYPE_SORTED_SET;
+    bool is_right = type == KV_TYPE_SET || type == KV_TYPE_ZSET;
     if (is_right)
         twin_read_list(item, type, members);
     return is_right;
@@ -371,7 +371,7 @@ static void get(const struct seen *seen)
     for (uint32_t n = 1; n < seen->op->count; n++) {
         uint32_t i = twin_find(&set, &seen->arguments[n]);
         if (i == set.count)
-            say(seen->heard, KV_ANSWER_NULL);
+            say(seen->heard, KV_REPLY_NULL);
         else if (seen->op->opcode == KV_OP_ZRANK)
             say_number(seen->heard, has(seen, KV_AT_RIGHT) ? set.count - 1 - i : i);
         else
@@ -399,7 +399,7 @@ static bool has_other_type(const struct seen *seen, uint32_t first)
 {
     for (uint32_t pair = first; pair < seen->op->count / 2; pair++) {
         const struct twin_item *item = twin_alive(seen->twin, key_at(seen, 2 * pair));
-        if (item != NULL && item->type != KV_TYPE_SET && item->type != KV_TYPE_SORTED_SET)
+        if (item != NULL && item->type != KV_TYPE_SET && item->type != KV_TYPE_ZSET)
             return true;
     }
     return false;
@@ -427,7 +427,7 @@ bool twin_call_scores(struct seen *seen)
     if (opcode == KV_OP_ZINTERCARD)
         return count_common(seen), true;
     if (opcode != KV_OP_ZRANGESTORE)
-        twin_read_list(seen->item, KV_TYPE_SORTED_SET, &set);
+        twin_read_list(seen->item, KV_TYPE_ZSET, &set);
     switch (opcode) {
     case KV_OP_ZADD:
         return add(seen), true;

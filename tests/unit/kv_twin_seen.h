@@ -7,34 +7,34 @@
 
 #include "tests/unit/kv_twin_call.h"
 
-static inline void say(struct heard *heard, enum kv_answer_type type)
+static inline void say(struct heard *heard, enum kv_reply_type type)
 {
-    heard_tell(heard, &(struct kv_answer){ .type = type });
+    heard_tell(heard, &(struct kv_reply){ .type = type });
 }
 
 static inline void say_number(struct heard *heard, int64_t number)
 {
-    heard_tell(heard, &(struct kv_answer){ .type = KV_ANSWER_NUMBER, .number = number });
+    heard_tell(heard, &(struct kv_reply){ .type = KV_REPLY_NUMBER, .number = number });
 }
 
 static inline void say_array(struct heard *heard, uint32_t count)
 {
-    heard_tell(heard, &(struct kv_answer){ .type = KV_ANSWER_ARRAY, .number = count });
+    heard_tell(heard, &(struct kv_reply){ .type = KV_REPLY_ARRAY, .number = count });
 }
 
 static inline void say_error(struct heard *heard, enum kv_error error)
 {
-    heard_tell(heard, &(struct kv_answer){ .type = KV_ANSWER_ERROR, .error = error });
+    heard_tell(heard, &(struct kv_reply){ .type = KV_REPLY_ERROR, .error = error });
 }
 
-static inline void say_bytes(struct heard *heard, enum kv_answer_type type, const void *bytes,
+static inline void say_bytes(struct heard *heard, enum kv_reply_type type, const void *bytes,
                              size_t size)
 {
-    heard_tell(heard, &(struct kv_answer){
+    heard_tell(heard, &(struct kv_reply){
                           .type = type, .bytes = (const uint8_t *)bytes, .size = (uint32_t)size });
 }
 
-static inline void say_word(struct heard *heard, enum kv_answer_type type, const char *word)
+static inline void say_word(struct heard *heard, enum kv_reply_type type, const char *word)
 {
     say_bytes(heard, type, word, strlen(word));
 }
@@ -42,9 +42,9 @@ static inline void say_word(struct heard *heard, enum kv_answer_type type, const
 static inline void say_value(struct heard *heard, const struct twin_item *item)
 {
     if (item == NULL || item->type != KV_TYPE_STRING)
-        say(heard, KV_ANSWER_NULL);
+        say(heard, KV_REPLY_NULL);
     else
-        say_bytes(heard, KV_ANSWER_BYTES, item->value, item->value_size);
+        say_bytes(heard, KV_REPLY_BYTES, item->value, item->value_size);
 }
 
 #define ARGUMENTS_MAX 32

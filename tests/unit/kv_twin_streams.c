@@ -162,7 +162,7 @@ void say_id(const struct seen *seen, const struct id *id)
     char text[64];
     int size = snprintf(text, sizeof(text), "%llu-%llu", (unsigned long long)id->ms,
                         (unsigned long long)id->seq);
-    say_bytes(seen->heard, KV_ANSWER_BYTES, text, (size_t)size);
+    say_bytes(seen->heard, KV_REPLY_BYTES, text, (size_t)size);
 }
 
 /* The id that follows `last`, or one with these ms. */
@@ -244,7 +244,7 @@ static void add(const struct seen *seen)
     uint8_t value[100000], *at = value;
     struct id id;
     if (seen->item == NULL && has(seen, KV_IF_PRESENT)) {
-        say(seen->heard, KV_ANSWER_NULL);
+        say(seen->heard, KV_REPLY_NULL);
         return;
     }
     if (!new_id(seen, &last, &id)) {
@@ -323,7 +323,7 @@ static void set_last(const struct seen *seen)
         }
         write_head();
         write_stream(seen);
-        say(seen->heard, KV_ANSWER_OK);
+        say(seen->heard, KV_REPLY_OK);
     }
 }
 
@@ -364,7 +364,7 @@ void say_entry(const struct seen *seen, uint32_t i)
     say_id(seen, &id);
     say_array(seen->heard, count);
     for (uint32_t n = 0; n < count; n++)
-        say_bytes(seen->heard, KV_ANSWER_BYTES, strings[n].bytes, strings[n].size);
+        say_bytes(seen->heard, KV_REPLY_BYTES, strings[n].bytes, strings[n].size);
 }
 
 /* Entries from one id to another, in either direction. Says nothing if there are none, unless it
@@ -401,7 +401,7 @@ static void say_range(const struct seen *seen)
     const struct span span = { id_of(&seen->arguments[1]), id_of(&seen->arguments[2]),
                                seen->op->numbers[0], has(seen, KV_AT_RIGHT) };
     if (seen->item != NULL && span.most == 0)
-        say(seen->heard, KV_ANSWER_NULL_ARRAY);
+        say(seen->heard, KV_REPLY_NULL_ARRAY);
     else
         say_span(seen, &span);
 }
@@ -443,7 +443,7 @@ static void say_ids(const struct seen *seen)
         const struct id id = after->size == 16 ? id_of(after) : last_id();
         bytes_store(bytes, 8, id.ms);
         bytes_store(bytes + 8, 8, id.seq);
-        say_bytes(seen->heard, KV_ANSWER_BYTES, bytes, sizeof bytes);
+        say_bytes(seen->heard, KV_REPLY_BYTES, bytes, sizeof bytes);
     }
 }
 
@@ -462,30 +462,29 @@ static void read_streams(const struct seen *seen)
             told++;
             if (is_told == 0)
                 continue;
-            heard_tell(seen->heard, &(struct kv_answer){ .type = KV_ANSWER_STREAM, .number = 2 });
-            say_bytes(seen->heard, KV_ANSWER_BYTES, seen->arguments[i].bytes,
+            heard_tell(seen->heard, &(struct kv_reply){ .type = KV_REPLY_STREAM, .number = 2 });
+            say_bytes(seen->heard, KV_REPLY_BYTES, seen->arguments[i].bytes,
                       seen->arguments[i].size);
             say_span(seen, &span);
         }
         if (told == 0 && has(seen, KV_OR_IDS))
             say_ids(seen);
         else if (told == 0)
-            say(seen->heard, KV_ANSWER_NULL_ARRAY);
+            say(seen->heard, KV_REPLY_NULL_ARRAY);
         else if (is_told == 0)
-            heard_tell(seen->heard,
-                       &(struct kv_answer){ .type = KV_ANSWER_STREAMS, .number = told });
+            heard_tell(seen->heard, &(struct kv_reply){ .type = KV_REPLY_STREAMS, .number = told });
     }
 }
 
 static void say_named_id(const struct seen *seen, const char *name, struct id id)
 {
-    say_word(seen->heard, KV_ANSWER_BYTES, name);
+    say_word(seen->heard, KV_REPLY_BYTES, name);
     say_id(seen, &id);
 }
 
 static void say_named(const struct seen *seen, const char *name, uint64_t number)
 {
-    say_word(seen->heard, KV_ANSWER_BYTES, name);
+    say_word(seen->heard, KV_REPLY_BYTES, name);
     say_number(seen->heard, (int64_t)number);
 }
 
@@ -499,7 +498,7 @@ static void say_info(const struct seen *seen)
     }
     for (uint32_t i = 0; i < first; i++)
         groups += stream.elements[i].name.bytes[0] == 1;
-    heard_tell(seen->heard, &(struct kv_answer){ .type = KV_ANSWER_MAP, .number = 10 });
+    heard_tell(seen->heard, &(struct kv_reply){ .type = KV_REPLY_MAP, .number = 10 });
     say_named(seen, "length", count);
     say_named(seen, "radix-tree-keys", (count + 99) / 100);
     say_named(seen, "radix-tree-nodes", (count + 99) / 100 + 1);
@@ -509,9 +508,9 @@ static void say_info(const struct seen *seen)
     say_named_id(seen, "recorded-first-entry-id", count > 0 ? id_at(first) : (struct id){ 0, 0 });
     say_named(seen, "groups", groups);
     for (int is_last = 0; is_last < 2; is_last++) {
-        say_word(seen->heard, KV_ANSWER_BYTES, is_last ? "last-entry" : "first-entry");
+        say_word(seen->heard, KV_REPLY_BYTES, is_last ? "last-entry" : "first-entry");
         if (count == 0)
-            say(seen->heard, KV_ANSWER_NULL);
+            say(seen->heard, KV_REPLY_NULL);
         else
             say_entry(seen, is_last ? stream.count - 1 : first);
     }

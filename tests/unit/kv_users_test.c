@@ -13,12 +13,12 @@ static const uint8_t hash_key[KV_HASH_KEY_SIZE] = "sixteen byte key";
 #define HASH "0123456789012345678901234567890123456789012345678901234567890123"
 
 struct heard {
-    enum kv_answer_type type;
+    enum kv_reply_type type;
     char user[KV_USER_RIGHTS_MAX + 64];
     uint32_t users;
 };
 
-static void on_answer(void *context, const struct kv_answer *answer)
+static void on_answer(void *context, const struct kv_reply *answer)
 {
     ((struct heard *)context)->type = answer->type;
 }
@@ -34,11 +34,11 @@ static void on_user(void *context, const struct kv_user *user)
 }
 
 /* Carries out a call whose arguments are the words of `text`. */
-static enum kv_answer_type carry_out(struct kv *kv, enum kv_opcode opcode, const char *text)
+static enum kv_reply_type carry_out(struct kv *kv, enum kv_opcode opcode, const char *text)
 {
     static uint8_t bytes[KV_USER_RIGHTS_MAX];
     struct kv_op op = { .opcode = opcode, .arguments = bytes };
-    struct heard heard = { .type = KV_ANSWER_NULL };
+    struct heard heard = { .type = KV_REPLY_NULL };
 
     for (const char *at = text; *at != '\0'; at += strspn(at, " ")) {
         const struct kv_argument word = { (const uint8_t *)at, (uint32_t)strcspn(at, " ") };
@@ -80,12 +80,12 @@ START_TEST(a_change_leaves_what_it_does_not_replace)
     struct counting counting = { .fill = 0xa5 };
     const struct kv_allocator allocator = counting_allocator(&counting);
     struct kv *kv = kv_new(&allocator, hash_key);
-    enum kv_answer_type last = KV_ANSWER_NULL;
+    enum kv_reply_type last = KV_REPLY_NULL;
     struct heard heard = { .users = 0 };
 
     for (int i = 0; i < 3 && changes[_i].changes[i] != NULL; i++)
         last = carry_out(kv, KV_OP_ACL_SETUSER, changes[_i].changes[i]);
-    ck_assert_int_eq(last, changes[_i].user == NULL ? KV_ANSWER_REFUSAL : KV_ANSWER_OK);
+    ck_assert_int_eq(last, changes[_i].user == NULL ? KV_REPLY_ERROR_TEXT : KV_REPLY_OK);
     kv_each_user(kv, on_user, &heard);
     if (changes[_i].user != NULL)
         ck_assert_str_eq(heard.user, changes[_i].user);
@@ -144,7 +144,7 @@ START_TEST(users_are_kept_and_are_no_keys)
     ck_assert(kv_load_end(loaded));
     kv_each_user(loaded, on_user, &heard);
     ck_assert_str_eq(heard.user, "ann: on +@all ");
-    ck_assert_int_eq(carry_out(loaded, KV_OP_ACL_DELUSER, "ann bob"), KV_ANSWER_NUMBER);
+    ck_assert_int_eq(carry_out(loaded, KV_OP_ACL_DELUSER, "ann bob"), KV_REPLY_NUMBER);
     kv_stats(loaded, &stats);
     ck_assert_uint_eq(stats.users, 0);
     kv_free(loaded);
@@ -171,7 +171,7 @@ START_TEST(the_last_user_leaves_the_default_one_behind)
         ck_assert_uint_eq(heard.users, i > 0);
         ck_assert_str_eq(heard.user, left[i]);
         for (int k = 1; k < 3 && i == 0; k++)
-            ck_assert_int_eq(carry_out(kv, KV_OP_ACL_SETUSER, names[k]), KV_ANSWER_OK);
+            ck_assert_int_eq(carry_out(kv, KV_OP_ACL_SETUSER, names[k]), KV_REPLY_OK);
     }
     kv_free(kv);
 }

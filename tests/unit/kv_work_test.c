@@ -4,14 +4,14 @@
 #include "kv/overlay/overlay.h"
 #include "tests/unit/kv_said.h"
 
-static void set_limits(bool is_level_5, uint64_t answer_max)
+static void set_limits(bool is_level_5, uint64_t reply_max)
 {
-    kv_set_limits(kv, &(struct kv_limits){ is_level_5, answer_max });
+    kv_set_limits(kv, &(struct kv_limits){ is_level_5, reply_max });
 }
 
-static bool is_refusal(const struct kv_answer *answer, enum kv_bound bound)
+static bool is_refusal(const struct kv_reply *answer, enum kv_bound bound)
 {
-    return answer->type == KV_ANSWER_ERROR && answer->error == KV_TOO_MUCH &&
+    return answer->type == KV_REPLY_ERROR && answer->error == KV_TOO_MUCH &&
            answer->number == bound;
 }
 
@@ -22,13 +22,13 @@ static void check_refused(const struct said *said, enum kv_bound bound)
 
     ck_assert_msg(is_refusal(&heard.first, bound), "opcode %d, %s is not refused", said->opcode,
                   said->words);
-    ck_assert_uint_eq(heard.size, JOB_ANSWER_BYTES);
+    ck_assert_uint_eq(heard.size, OP_REPLY_BYTES);
     ck_assert_uint_eq(kv_digest(kv), digest);
 }
 
 static void check_done(const struct said *said)
 {
-    ck_assert_msg(run(said).first.type != KV_ANSWER_ERROR, "opcode %d, %s fails", said->opcode,
+    ck_assert_msg(run(said).first.type != KV_REPLY_ERROR, "opcode %d, %s fails", said->opcode,
                   said->words);
 }
 
@@ -162,18 +162,18 @@ static void fill_long_list(void)
 
 START_TEST(a_draft_refuses_what_its_entry_will)
 {
-    struct kv_draft *draft = kv_draft_new(&allocator, hash_key);
+    struct kv_overlay *overlay = kv_overlay_new(&allocator, hash_key);
     struct heard tried = { 0 }, done = { 0 };
 
     fill_long_list();
     for (int round = 0; round < 2; round++) {
         const struct kv_op copy = make(SAID(COPY, "l d"));
         uint32_t count = 0;
-        kv_draft_begin(draft, kv, 1);
-        for (tried.last.type = KV_ANSWER_OK; tried.last.type != KV_ANSWER_ERROR; count++)
-            kv_draft_apply(draft, &copy, &(struct kv_listener){ hear, &tried });
-        const uint64_t work = kv_draft_work(draft), before = kv_work_done(kv);
-        kv_draft_end(draft);
+        kv_overlay_begin(overlay, kv, 1);
+        for (tried.last.type = KV_REPLY_OK; tried.last.type != KV_REPLY_ERROR; count++)
+            kv_overlay_apply(overlay, &copy, &(struct kv_listener){ hear, &tried });
+        const uint64_t work = kv_overlay_work(overlay), before = kv_work_done(kv);
+        kv_overlay_end(overlay);
         ck_assert_uint_eq(count, 982); /* part of what a log means */
         const struct kv_op all = repeat(SAID(COPY, "l d"), count);
         kv_begin(kv, 1);
@@ -181,7 +181,7 @@ START_TEST(a_draft_refuses_what_its_entry_will)
         ck_assert(is_refusal(&done.last, KV_BOUND_WORK));
         ck_assert_uint_eq(kv_work_done(kv) - before, work);
     }
-    kv_draft_free(draft);
+    kv_overlay_free(overlay);
 }
 END_TEST
 
@@ -253,11 +253,11 @@ START_TEST(a_long_answer_is_refused_as_a_whole)
     RUN(LPUSH, "same {10000 x");
     for (int i = 0; i < LENGTH_OF(long_answers); i++) {
         set_limits(true, ANSWER_MAX);
-        check_refused(&long_answers[i], KV_BOUND_ANSWER);
+        check_refused(&long_answers[i], KV_BOUND_REPLY);
         set_limits(true, 50 * ANSWER_MAX);
         check_done(&long_answers[i]);
     }
-    check_refused(SAID(SRANDMEMBER, "s", { 7, -INT64_MAX }, KV_TO_GIVEN), KV_BOUND_ANSWER);
+    check_refused(SAID(SRANDMEMBER, "s", { 7, -INT64_MAX }, KV_TO_GIVEN), KV_BOUND_REPLY);
     set_limits(true, ANSWER_MAX);
     check_done(SAID(LRANGE, "l", { 0, 99 }));
     check_done(SAID(LPOS, "l m7", { 1, 0 }, KV_TO_GIVEN));
@@ -280,7 +280,7 @@ START_TEST(the_reads_of_a_transaction_share_one_answer)
             kv_ask(kv, &all, 0, &(struct kv_listener){ hear, &heard });
         else
             kv_op_apply(kv, &all, &(struct kv_listener){ hear, &heard });
-        ck_assert(is_refusal(&heard.last, KV_BOUND_ANSWER));
+        ck_assert(is_refusal(&heard.last, KV_BOUND_REPLY));
         ck_assert(heard.size > ANSWER_MAX && heard.size < 3 * ANSWER_MAX);
         check_done(reads[i % 2]);
     }
@@ -311,7 +311,7 @@ START_TEST(the_reads_of_an_entry_share_their_bound)
         struct heard heard = { 0 };
         kv->store->read_work = KV_WORK_MAX - 1;
         kv_ask(kv, &all, 0, &(struct kv_listener){ hear, &heard });
-        ck_assert_int_ne(heard.last.type, KV_ANSWER_ERROR);
+        ck_assert_int_ne(heard.last.type, KV_REPLY_ERROR);
         kv_op_apply(kv, &all, &(struct kv_listener){ hear, &heard });
         ck_assert_msg(is_refusal(&heard.last, KV_BOUND_WORK), "opcode %d", long_reads[i].opcode);
     }
@@ -328,7 +328,7 @@ START_TEST(a_refused_read_counts_as_work)
     const struct kv_op all = repeat(SAID(XRANGE, "x @0 @99999", { -1 }), 10);
     kv->store->told = ANSWER_MAX;
     kv_op_apply(kv, &all, &(struct kv_listener){ hear, &heard });
-    ck_assert(is_refusal(&heard.last, KV_BOUND_ANSWER));
+    ck_assert(is_refusal(&heard.last, KV_BOUND_REPLY));
     ck_assert_uint_ge(kv->store->read_work, 10 * ANSWER_MAX);
 }
 END_TEST
@@ -353,7 +353,7 @@ START_TEST(a_change_has_its_effect_whatever_its_answer_is)
     RUN(XGROUP, "x g @0", { KV_GROUP_CREATE });
     set_limits(true, ANSWER_MAX);
     const struct heard heard = RUN(XCLAIM, "x g me !24 {1000 @1", .options = KV_FORCE);
-    ck_assert(heard.first.number == 1000 && is_refusal(&heard.last, KV_BOUND_ANSWER));
+    ck_assert(heard.first.number == 1000 && is_refusal(&heard.last, KV_BOUND_REPLY));
     ck_assert_uint_lt(heard.size, 2 * LONG_SIZE);
     ck_assert_int_eq(RUN(XPENDING, "x g @0 @9", { 1 }).last.number, 1001); /* times delivered */
 }

@@ -179,18 +179,17 @@ END_TEST
 /* -- Answers --------------------------------------------------------------------------------------- */
 
 static const struct relay_piece pieces[] = {
-    { .kind = RELAY_PIECE, .answer = { .type = KV_ANSWER_OK, .number = 5 } },
-    { .kind = RELAY_PIECE, .answer = { .type = KV_ANSWER_NUMBER, .number = INT64_MIN } },
+    { .kind = RELAY_PIECE, .answer = { .type = KV_REPLY_OK, .number = 5 } },
+    { .kind = RELAY_PIECE, .answer = { .type = KV_REPLY_NUMBER, .number = INT64_MIN } },
     { .kind = RELAY_PIECE,
-      .answer = { .type = KV_ANSWER_BYTES, .bytes = (const uint8_t *)"a\0b", .size = 3 } },
+      .answer = { .type = KV_REPLY_BYTES, .bytes = (const uint8_t *)"a\0b", .size = 3 } },
     { .kind = RELAY_PIECE,
-      .answer = { .type = KV_ANSWER_ERROR, .error = KV_OTHER_VERSION, .number = 9 } },
+      .answer = { .type = KV_REPLY_ERROR, .error = KV_OTHER_VERSION, .number = 9 } },
     { .kind = RELAY_PIECE,
-      .answer = { .type = KV_ANSWER_REFUSAL, .bytes = (const uint8_t *)"ERR", .size = 3 } },
+      .answer = { .type = KV_REPLY_ERROR_TEXT, .bytes = (const uint8_t *)"ERR", .size = 3 } },
+    { .kind = RELAY_PIECE, .answer = { .type = KV_REPLY_ARRAY, .form = KV_FORM_SET, .number = 2 } },
     { .kind = RELAY_PIECE,
-      .answer = { .type = KV_ANSWER_ARRAY, .form = KV_FORM_SET, .number = 2 } },
-    { .kind = RELAY_PIECE,
-      .answer = { .type = KV_ANSWER_NUMBER, .form = KV_FORM_VERSION, .number = 2 } },
+      .answer = { .type = KV_REPLY_NUMBER, .form = KV_FORM_VERSION, .number = 2 } },
     { .kind = RELAY_END },
     { .kind = RELAY_REPLY, .reply = { .type = REPLY_ERROR, .error = REPLY_TIMEOUT, .version = 8 } },
     { .kind = RELAY_REPLY,
@@ -200,7 +199,7 @@ static const struct relay_piece pieces[] = {
 
 static size_t encode_piece(const struct relay_piece *piece, uint8_t *bytes)
 {
-    struct kv_answer more;
+    struct kv_reply more;
 
     relay_encode_piece(piece, bytes, &more);
     if (more.size > 0)
@@ -236,7 +235,7 @@ static const struct {
     uint8_t byte;
 } bad_pieces[] = {
     { "a kind that is none", 0, 0, RELAY_REPLY + 1 },
-    { "an answer's type that is none", 0, 1, KV_ANSWER_STREAM + 1 },
+    { "an answer's type that is none", 0, 1, KV_REPLY_STREAM + 1 },
     { "a store's error that is none", 3, 2, KV_ERROR_COUNT },
     { "more than a value can be", 2, 7, 0x40 },
     { "a reply that is not passed on", 8, 1, REPLY_STATUS },
@@ -266,7 +265,7 @@ START_TEST(an_unknown_form_is_none)
 
     bytes[3] = KV_FORM_SUBSCRIBERS + 1;
     ck_assert_int_eq(relay_decode_piece(bytes, size, &got, &needed), RELAY_WHOLE);
-    ck_assert_int_eq(got.answer.type, KV_ANSWER_ARRAY);
+    ck_assert_int_eq(got.answer.type, KV_REPLY_ARRAY);
     ck_assert_int_eq(got.answer.form, KV_FORM_PLAIN);
 }
 END_TEST

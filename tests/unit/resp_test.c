@@ -103,38 +103,38 @@ START_TEST(work_does_not_grow_faster_than_the_stream)
 END_TEST
 
 static const struct {
-    struct kv_answer answer;
+    struct kv_reply answer;
     const char *in_2, *in_3;
 } answers[] = {
-    { { .type = KV_ANSWER_OK }, "+OK\r\n", "+OK\r\n" },
-    { { .type = KV_ANSWER_NULL }, "$-1\r\n", "_\r\n" },
-    { { .type = KV_ANSWER_NULL_ARRAY }, "*-1\r\n", "_\r\n" },
-    { { .type = KV_ANSWER_NUMBER, .number = INT64_MIN },
+    { { .type = KV_REPLY_OK }, "+OK\r\n", "+OK\r\n" },
+    { { .type = KV_REPLY_NULL }, "$-1\r\n", "_\r\n" },
+    { { .type = KV_REPLY_NULL_ARRAY }, "*-1\r\n", "_\r\n" },
+    { { .type = KV_REPLY_NUMBER, .number = INT64_MIN },
       ":-9223372036854775808\r\n",
       ":-9223372036854775808\r\n" },
-    { { .type = KV_ANSWER_BYTES, .size = 3 }, "$3\r\n", "$3\r\n" },
-    { { .type = KV_ANSWER_ARRAY, .number = 2 }, "*2\r\n", "*2\r\n" },
-    { { .type = KV_ANSWER_MAP, .number = 2 }, "*4\r\n", "%2\r\n" },
-    { { .type = KV_ANSWER_NUMBER, .form = KV_FORM_BOOLEAN, .number = 1 }, ":1\r\n", "#t\r\n" },
-    { { .type = KV_ANSWER_ARRAY, .form = KV_FORM_SET, .number = 2 }, "*2\r\n", "~2\r\n" },
-    { { .type = KV_ANSWER_BYTES, .form = KV_FORM_BIG_NUMBER, .size = 3 }, "$3\r\n", "(" },
-    { { .type = KV_ANSWER_BYTES, .form = KV_FORM_VERBATIM, .size = 3, .number = 0x747874 },
+    { { .type = KV_REPLY_BYTES, .size = 3 }, "$3\r\n", "$3\r\n" },
+    { { .type = KV_REPLY_ARRAY, .number = 2 }, "*2\r\n", "*2\r\n" },
+    { { .type = KV_REPLY_MAP, .number = 2 }, "*4\r\n", "%2\r\n" },
+    { { .type = KV_REPLY_NUMBER, .form = KV_FORM_BOOLEAN, .number = 1 }, ":1\r\n", "#t\r\n" },
+    { { .type = KV_REPLY_ARRAY, .form = KV_FORM_SET, .number = 2 }, "*2\r\n", "~2\r\n" },
+    { { .type = KV_REPLY_BYTES, .form = KV_FORM_BIG_NUMBER, .size = 3 }, "$3\r\n", "(" },
+    { { .type = KV_REPLY_BYTES, .form = KV_FORM_VERBATIM, .size = 3, .number = 0x747874 },
       "$3\r\n",
       "=7\r\ntxt:" },
-    { { .type = KV_ANSWER_SCORE, .form = KV_FORM_DOUBLE, .number = 0x3fb999999999999a },
+    { { .type = KV_REPLY_SCORE, .form = KV_FORM_DOUBLE, .number = 0x3fb999999999999a },
       "$3\r\n0.1\r\n",
       ",0.1\r\n" },
-    { { .type = KV_ANSWER_SCORE, .number = 0x3fd3333333333334 }, /* 0.1 + 0.2 */
+    { { .type = KV_REPLY_SCORE, .number = 0x3fd3333333333334 }, /* 0.1 + 0.2 */
       "$19\r\n0.30000000000000004\r\n",
       "$19\r\n0.30000000000000004\r\n" },
-    { { .type = KV_ANSWER_ERROR, .error = KV_NO_KEY },
+    { { .type = KV_REPLY_ERROR, .error = KV_NO_KEY },
       "-ERR no such key\r\n",
       "-ERR no such key\r\n" },
 };
 
 static void check_score(double score)
 {
-    struct kv_answer answer = { .type = KV_ANSWER_SCORE };
+    struct kv_reply answer = { .type = KV_REPLY_SCORE };
     char text[RESP_SCORE_MAX + 1], expected[RESP_SCORE_MAX];
 
     if (score > -1e17 && score < 1e17 && (double)(int64_t)score == score)
@@ -172,7 +172,7 @@ START_TEST(answers_have_both_forms)
     resp_print(&answers[_i].answer, RESP_2, &printed);
     ck_assert_uint_eq(printed.head_size, strlen(answers[_i].in_2));
     ck_assert_mem_eq(printed.head, answers[_i].in_2, printed.head_size);
-    ck_assert(printed.has_bytes == (answers[_i].answer.type == KV_ANSWER_BYTES));
+    ck_assert(printed.has_bytes == (answers[_i].answer.type == KV_REPLY_BYTES));
     resp_print(&answers[_i].answer, RESP_3, &printed);
     ck_assert_uint_eq(printed.head_size, strlen(answers[_i].in_3));
     ck_assert_mem_eq(printed.head, answers[_i].in_3, printed.head_size);

@@ -125,7 +125,7 @@ static char *ask_ours(const char *source, const struct kv_argument *arguments, u
     };
     struct scripts *scripts = scripts_new(&host, 64u << 20);
     struct buffer answer = { 0 };
-    struct kv_answer piece;
+    struct kv_reply piece;
 
     ck_assert_ptr_nonnull(scripts);
     scripts_run(scripts, &script, &answer);

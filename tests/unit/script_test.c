@@ -31,7 +31,7 @@ static void op(void *context, const struct kv_argument *arguments, uint32_t coun
                struct script_flags flags, struct buffer *answer)
 {
     struct host *host = context;
-    const struct kv_answer ok = { .type = KV_ANSWER_OK };
+    const struct kv_reply ok = { .type = KV_REPLY_OK };
 
     host->calls++;
     if (is(&arguments[0], "set") && flags.reads_only) {
@@ -41,26 +41,25 @@ static void op(void *context, const struct kv_argument *arguments, uint32_t coun
                  (const char *)arguments[2].bytes);
         answer_put(answer, &ok);
     } else if (is(&arguments[0], "get")) {
-        answer_put(answer, &(struct kv_answer){ .type = host->value[0] == '\0' ? KV_ANSWER_NULL
-                                                                               : KV_ANSWER_BYTES,
-                                                .bytes = (const uint8_t *)host->value,
-                                                .size = (uint32_t)strlen(host->value) });
+        answer_put(answer, &(struct kv_reply){ .type = host->value[0] == '\0' ? KV_REPLY_NULL
+                                                                              : KV_REPLY_BYTES,
+                                               .bytes = (const uint8_t *)host->value,
+                                               .size = (uint32_t)strlen(host->value) });
     } else if (is(&arguments[0], "many")) {
-        answer_put(answer, &(struct kv_answer){ .type = KV_ANSWER_ARRAY, .number = 2 });
-        answer_put(answer, &(struct kv_answer){ .type = KV_ANSWER_NUMBER, .number = 7 });
-        answer_put(answer, &(struct kv_answer){ .type = KV_ANSWER_NULL });
+        answer_put(answer, &(struct kv_reply){ .type = KV_REPLY_ARRAY, .number = 2 });
+        answer_put(answer, &(struct kv_reply){ .type = KV_REPLY_NUMBER, .number = 7 });
+        answer_put(answer, &(struct kv_reply){ .type = KV_REPLY_NULL });
     } else if (is(&arguments[0], "map")) {
-        answer_put(answer, &(struct kv_answer){ .type = KV_ANSWER_MAP, .number = 1 });
-        answer_put(answer, &(struct kv_answer){ .type = KV_ANSWER_NUMBER, .number = 7 });
-        answer_put(answer, &(struct kv_answer){ .type = KV_ANSWER_NUMBER, .number = 8 });
+        answer_put(answer, &(struct kv_reply){ .type = KV_REPLY_MAP, .number = 1 });
+        answer_put(answer, &(struct kv_reply){ .type = KV_REPLY_NUMBER, .number = 7 });
+        answer_put(answer, &(struct kv_reply){ .type = KV_REPLY_NUMBER, .number = 8 });
     } else if (is(&arguments[0], "work")) {
         host->clock_ns += 10 * MS;
         (void)script_spend(&host->budget, SCRIPT_STEPS_A_LOOK);
     } else if (is(&arguments[0], "look")) { /* ten times more at most */
         host->budget.until_ns = host->clock_ns + 10;
     } else {
-        answer_put(answer,
-                   &(struct kv_answer){ .type = KV_ANSWER_ERROR, .error = KV_NOT_A_NUMBER });
+        answer_put(answer, &(struct kv_reply){ .type = KV_REPLY_ERROR, .error = KV_NOT_A_NUMBER });
         return;
     }
     if (answer->size == 0)
@@ -586,7 +585,7 @@ START_TEST(a_table_within_itself_has_an_end)
                                    .source_size = sizeof source - 1,
                                    .budget = &host.budget };
     struct buffer answer = { 0 };
-    struct kv_answer piece;
+    struct kv_reply piece;
 
     host_start(&host);
     host.budget.until_ns = UINT64_MAX;
@@ -594,7 +593,7 @@ START_TEST(a_table_within_itself_has_an_end)
     scripts_run(host.scripts, &script, &answer);
     for (size_t at = 0; at < answer.size;)
         at += answer_piece(buffer_front(&answer) + at, answer.size - at, &piece);
-    ck_assert_int_eq(piece.type, KV_ANSWER_REFUSAL);
+    ck_assert_int_eq(piece.type, KV_REPLY_ERROR_TEXT);
     buffer_release(&answer);
     scripts_free(host.scripts);
 }

@@ -8,7 +8,7 @@
  *     frame              every n-th changed byte
  *     kv_bounds          an n-th of the million keys, every n-th walk
  *     kv_databases       an n-th of the rounds
- *     kv_draft           an n-th of the rounds
+ *     kv_overlay         an n-th of the rounds
  *     kv_reload          every n-th seed
  *     kv_save            every n-th write to every key at every point
  *     kv_twin_call       every n-th seed

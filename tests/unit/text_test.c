@@ -348,30 +348,30 @@ END_TEST
 
 #define NUMBER(n) \
     { \
-        .type = KV_ANSWER_NUMBER, .number = (n) \
+        .type = KV_REPLY_NUMBER, .number = (n) \
     }
 #define VALUE_OF(n) \
     { \
-        .type = KV_ANSWER_BYTES, .size = (n) \
+        .type = KV_REPLY_BYTES, .size = (n) \
     }
 #define GETM(size, version, left) \
     { \
-        { .type = KV_ANSWER_ARRAY, .number = 3 }, VALUE_OF(size), NUMBER(version), NUMBER(left) \
+        { .type = KV_REPLY_ARRAY, .number = 3 }, VALUE_OF(size), NUMBER(version), NUMBER(left) \
     }
 
 /* What the store tells, and which piece of it has the value; -1: none. */
 static const struct {
-    struct kv_answer pieces[TEXT_PIECES_MAX];
+    struct kv_reply pieces[TEXT_PIECES_MAX];
     const char *head;
     int value;
 } answers[] = {
-    { { { .type = KV_ANSWER_OK, .number = 9 } }, "OK 9\r\n", -1 },
-    { { { .type = KV_ANSWER_NUMBER, .form = KV_FORM_VERSION, .number = 1 } }, "OK 1\r\n", -1 },
+    { { { .type = KV_REPLY_OK, .number = 9 } }, "OK 9\r\n", -1 },
+    { { { .type = KV_REPLY_NUMBER, .form = KV_FORM_VERSION, .number = 1 } }, "OK 1\r\n", -1 },
     { { NUMBER(1) }, "DELETED\r\n", -1 },
     { { NUMBER(0) }, "ERR_NOT_FOUND\r\n", -1 },
-    { { { .type = KV_ANSWER_NULL } }, "ERR_NOT_FOUND\r\n", -1 },
-    { { { .type = KV_ANSWER_ERROR, .error = KV_OTHER_VERSION } }, "ERR_NOT_FOUND\r\n", -1 },
-    { { { .type = KV_ANSWER_ERROR, .error = KV_OTHER_VERSION, .number = 2 } },
+    { { { .type = KV_REPLY_NULL } }, "ERR_NOT_FOUND\r\n", -1 },
+    { { { .type = KV_REPLY_ERROR, .error = KV_OTHER_VERSION } }, "ERR_NOT_FOUND\r\n", -1 },
+    { { { .type = KV_REPLY_ERROR, .error = KV_OTHER_VERSION, .number = 2 } },
       "ERR_VERSION 2\r\n",
       -1 },
     { { VALUE_OF(0) }, "VALUE 0\r\n", 0 },
@@ -381,11 +381,11 @@ static const struct {
     { GETM(5, 7, 1), "VALUE 7 1 5\r\n", 1 },
     { GETM(0, 7, 1000), "VALUE 7 1 0\r\n", 1 },
     { GETM(0, 7, 1001), "VALUE 7 2 0\r\n", 1 },
-    { { { .type = KV_ANSWER_REFUSAL } },
+    { { { .type = KV_REPLY_ERROR_TEXT } },
       "ERR_TOO_LARGE ClientMemoryBytes: the value is larger than this node may send\r\n",
       -1 },
-    { { { .type = KV_ANSWER_ARRAY, .number = 3 },
-        { .type = KV_ANSWER_REFUSAL },
+    { { { .type = KV_REPLY_ARRAY, .number = 3 },
+        { .type = KV_REPLY_ERROR_TEXT },
         NUMBER(1),
         NUMBER(-1) },
       "ERR_TOO_LARGE ClientMemoryBytes: the value is larger than this node may send\r\n",

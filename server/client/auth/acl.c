@@ -570,16 +570,16 @@ static const char *narrow(const struct rights *rights, struct command_scratch *s
     uint32_t at = 0, count = 0;
 
     if (scratch->op.count == 0)
-        op_add(scratch, &any);
+        command_add(scratch, &any);
     while ((word = rights_next(rights, "~%", &at)) != NULL) {
         if ((access_of(word, &pattern) & READS) == 0)
             continue;
-        op_add(scratch,
-               &(struct kv_argument){ (const uint8_t *)pattern, (uint32_t)strlen(pattern) });
+        command_add(scratch,
+                    &(struct kv_argument){ (const uint8_t *)pattern, (uint32_t)strlen(pattern) });
         count++;
     }
     if (count == 0)
-        op_add(scratch, &none);
+        command_add(scratch, &none);
     return op_make(scratch, request);
 }
 

@@ -127,7 +127,7 @@ static inline void copy(struct command_scratch *scratch, const struct kv_argumen
         (void)encode_argument(argument, room, scratch->steps);
 }
 
-void op_add_copy(struct command_scratch *scratch, const struct kv_argument *argument)
+void command_add_copy(struct command_scratch *scratch, const struct kv_argument *argument)
 {
     struct kv_op *op = &scratch->op;
 
@@ -137,22 +137,23 @@ void op_add_copy(struct command_scratch *scratch, const struct kv_argument *argu
     op->count++;
 }
 
-void op_add(struct command_scratch *scratch, const struct kv_argument *argument)
+void command_add(struct command_scratch *scratch, const struct kv_argument *argument)
 {
     if (scratch->size == 0 && scratch->op.count < 2)
         kv_op_add(&scratch->op, argument->bytes, argument->size);
     else
-        op_add_copy(scratch, argument);
+        command_add_copy(scratch, argument);
 }
 
-void op_add_all(const struct command_input *input, struct command_scratch *scratch, uint32_t first)
+void command_add_all(const struct command_input *input, struct command_scratch *scratch,
+                     uint32_t first)
 {
     for (uint32_t i = first; i < input->count; i++) /* the copies count steps */
-        op_add(scratch, &input->arguments[i]);
+        command_add(scratch, &input->arguments[i]);
 }
 
-void op_add_encoded(struct command_scratch *scratch, const uint8_t *bytes, size_t size,
-                    uint32_t count)
+void command_add_encoded(struct command_scratch *scratch, const uint8_t *bytes, size_t size,
+                         uint32_t count)
 {
     if (size == 0)
         return;
@@ -160,7 +161,7 @@ void op_add_encoded(struct command_scratch *scratch, const uint8_t *bytes, size_
     scratch->op.count += count;
 }
 
-void op_add_op(struct command_scratch *scratch, const struct kv_op *op)
+void command_add_op(struct command_scratch *scratch, const struct kv_op *op)
 {
     encode_inner_op(op, add_room(scratch, kv_argument_size(kv_op_size(op))), scratch->steps);
     scratch->op.count++;

@@ -24,16 +24,17 @@ const char *command_check_database(const struct command_input *input, int64_t nu
  * and then turn it into a request with op_make(). */
 void op_begin(const struct command_input *input, struct command_scratch *scratch,
               enum kv_opcode opcode);
-void op_add(struct command_scratch *scratch, const struct kv_argument *argument);
+void command_add(struct command_scratch *scratch, const struct kv_argument *argument);
 /* The same for an argument whose bytes do not stay valid until the owner gets the request. */
-void op_add_copy(struct command_scratch *scratch, const struct kv_argument *argument);
+void command_add_copy(struct command_scratch *scratch, const struct kv_argument *argument);
 /* Adds all arguments of the input from `first` on. */
-void op_add_all(const struct command_input *input, struct command_scratch *scratch, uint32_t first);
+void command_add_all(const struct command_input *input, struct command_scratch *scratch,
+                     uint32_t first);
 /* For calls whose arguments are all encoded. These add `count` encoded arguments, and a call as one
  * argument. */
-void op_add_encoded(struct command_scratch *scratch, const uint8_t *bytes, size_t size,
-                    uint32_t count);
-void op_add_op(struct command_scratch *scratch, const struct kv_op *op);
+void command_add_encoded(struct command_scratch *scratch, const uint8_t *bytes, size_t size,
+                         uint32_t count);
+void command_add_op(struct command_scratch *scratch, const struct kv_op *op);
 const char *op_make(struct command_scratch *scratch, struct request *request);
 /* The same for requests that are not calls to the store: REQUEST_SCRIPT or REQUEST_SCRIPTS. */
 const char *op_make_script(struct command_scratch *scratch, enum request_type type,

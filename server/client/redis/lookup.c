@@ -634,7 +634,7 @@ static const char *make(const struct command *command, const struct command_inpu
 
     if (is_plain(command, input)) {
         op_begin(input, scratch, (enum kv_opcode)command->opcode);
-        op_add_all(input, scratch, 1);
+        command_add_all(input, scratch, 1);
     } else if (command->make != NULL) {
         return command->make(command, input, scratch, request);
     } else {

@@ -30,7 +30,7 @@ static void add(struct resp_printed *printed, const void *bytes, size_t size)
 }
 
 /* Short bytes go out with their header: one piece costs a third of three. */
-static void put_piece(struct client *client, const struct kv_answer *answer)
+static void put_piece(struct client *client, const struct kv_reply *answer)
 {
     struct resp_printed printed;
 
@@ -102,11 +102,11 @@ static void note_limit(const struct client *client, enum kv_error error)
     }
 }
 
-void session_tell(struct client *client, const struct kv_answer *answer)
+void session_tell(struct client *client, const struct kv_reply *answer)
 {
-    struct kv_answer counted;
+    struct kv_reply counted;
 
-    if (answer->type == KV_ANSWER_ERROR)
+    if (answer->type == KV_REPLY_ERROR)
         note_limit(client, answer->error);
     if (answer->form == KV_FORM_SUBSCRIBERS) {
         counted = *answer;
@@ -126,7 +126,7 @@ void session_end_told(struct client *client)
     if (session->asked.count > 0 && session->on_told != NULL)
         session->on_told(client);
     else if (session->asked.count > 0)
-        session_say(client, KV_ANSWER_OK);
+        session_say(client, KV_REPLY_OK);
     session->asked.count = 0;
     session->is_muted = false;
     session_forget_own(session);
@@ -140,7 +140,7 @@ bool session_is_silent(const struct session *session)
     return session->is_silent || session->skips > 0;
 }
 
-static void say(struct client *client, const struct kv_answer *answer)
+static void say(struct client *client, const struct kv_reply *answer)
 {
     if (session_is_silent(client->session))
         return;
@@ -148,20 +148,20 @@ static void say(struct client *client, const struct kv_answer *answer)
     client_queue_flush(client);
 }
 
-void session_say(struct client *client, enum kv_answer_type type)
+void session_say(struct client *client, enum kv_reply_type type)
 {
-    say(client, &(struct kv_answer){ .type = type });
+    say(client, &(struct kv_reply){ .type = type });
 }
 
 void session_say_number(struct client *client, int64_t number)
 {
-    say(client, &(struct kv_answer){ .type = KV_ANSWER_NUMBER, .number = number });
+    say(client, &(struct kv_reply){ .type = KV_REPLY_NUMBER, .number = number });
 }
 
 void session_say_bytes(struct client *client, const void *bytes, size_t size)
 {
     say(client,
-        &(struct kv_answer){ .type = KV_ANSWER_BYTES, .bytes = bytes, .size = (uint32_t)size });
+        &(struct kv_reply){ .type = KV_REPLY_BYTES, .bytes = bytes, .size = (uint32_t)size });
 }
 
 void session_say_text(struct client *client, const char *text)
@@ -191,25 +191,24 @@ void session_say_pair(struct client *client, const char *name, const char *value
 
 void session_say_word(struct client *client, const char *word)
 {
-    say(client, &(struct kv_answer){ .type = KV_ANSWER_WORD,
-                                     .bytes = (const uint8_t *)word,
-                                     .size = (uint32_t)strlen(word) });
+    say(client, &(struct kv_reply){ .type = KV_REPLY_STATUS,
+                                    .bytes = (const uint8_t *)word,
+                                    .size = (uint32_t)strlen(word) });
 }
 
 void session_say_array(struct client *client, int64_t count)
 {
-    say(client, &(struct kv_answer){ .type = KV_ANSWER_ARRAY, .number = count });
+    say(client, &(struct kv_reply){ .type = KV_REPLY_ARRAY, .number = count });
 }
 
 void session_say_set(struct client *client, int64_t count)
 {
-    say(client,
-        &(struct kv_answer){ .type = KV_ANSWER_ARRAY, .form = KV_FORM_SET, .number = count });
+    say(client, &(struct kv_reply){ .type = KV_REPLY_ARRAY, .form = KV_FORM_SET, .number = count });
 }
 
 void session_say_map(struct client *client, int64_t count)
 {
-    say(client, &(struct kv_answer){ .type = KV_ANSWER_MAP, .number = count });
+    say(client, &(struct kv_reply){ .type = KV_REPLY_MAP, .number = count });
 }
 
 void session_say_error(struct client *client, const char *text)

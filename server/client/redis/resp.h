@@ -103,11 +103,11 @@ struct resp_printed {
     uint8_t head[RESP_HEAD_MAX];
 };
 
-/* The text of a KV_ANSWER_SCORE: as short as can be without becoming another number. */
+/* The text of a KV_REPLY_SCORE: as short as can be without becoming another number. */
 #define RESP_SCORE_MAX 32
-int resp_print_score(const struct kv_answer *answer, char text[RESP_SCORE_MAX]);
+int resp_print_score(const struct kv_reply *answer, char text[RESP_SCORE_MAX]);
 
-void resp_print(const struct kv_answer *answer, enum resp_version version,
+void resp_print(const struct kv_reply *answer, enum resp_version version,
                 struct resp_printed *printed);
 /* Prints the node's errors in the form of Redis errors. `word`: resp_word_of(), unless retries.h
  * chooses another. */

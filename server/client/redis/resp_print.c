@@ -67,7 +67,7 @@ static void put_line(struct resp_printed *printed, char mark, const char *code, 
     end_line(printed, printed->head_size);
 }
 
-static void put_text(struct resp_printed *printed, char mark, const struct kv_answer *answer)
+static void put_text(struct resp_printed *printed, char mark, const struct kv_reply *answer)
 {
     char text[RESP_HEAD_MAX];
 
@@ -128,12 +128,12 @@ static const char *const errors[] = {
         "may want to use the MKSTREAM option to create an empty stream automatically.",
 };
 
-static const char *bound_of(const struct kv_answer *answer)
+static const char *bound_of(const struct kv_reply *answer)
 {
     if (answer->number == KV_BOUND_OLD_SEARCH)
         return "ERR this is too much work for nodes of the previous release: a search looks at up "
                "to 48 MiB";
-    if (answer->number == KV_BOUND_ANSWER)
+    if (answer->number == KV_BOUND_REPLY)
         return "ERR the answer may be longer than half of ClientMemoryBytes: ask for less at a "
                "time";
     return "ERR this is too much work for one command or transaction: the limit is fixed, at about "
@@ -164,7 +164,7 @@ static uint32_t print_fraction(uint8_t *text, uint64_t bits, uint32_t point)
     return size;
 }
 
-int resp_print_score(const struct kv_answer *answer, char text[RESP_SCORE_MAX])
+int resp_print_score(const struct kv_reply *answer, char text[RESP_SCORE_MAX])
 {
     const uint64_t hidden = UINT64_C(1) << 52, bits = (uint64_t)answer->number;
     const uint32_t point = 1075 - (uint32_t)(bits >> 52 & 0x7ff);
@@ -187,7 +187,7 @@ int resp_print_score(const struct kv_answer *answer, char text[RESP_SCORE_MAX])
     return size;
 }
 
-static void put_score(struct resp_printed *printed, const struct kv_answer *answer,
+static void put_score(struct resp_printed *printed, const struct kv_reply *answer,
                       enum resp_version version)
 {
     char text[RESP_SCORE_MAX];
@@ -202,7 +202,7 @@ static void put_score(struct resp_printed *printed, const struct kv_answer *answ
 }
 
 /* Prints types that RESP 2 does not have. */
-static void put_form(struct resp_printed *printed, const struct kv_answer *answer)
+static void put_form(struct resp_printed *printed, const struct kv_reply *answer)
 {
     uint64_t letters = (uint64_t)answer->number;
 
@@ -234,10 +234,10 @@ static void put_form(struct resp_printed *printed, const struct kv_answer *answe
     }
 }
 
-void resp_print(const struct kv_answer *answer, enum resp_version version,
+void resp_print(const struct kv_reply *answer, enum resp_version version,
                 struct resp_printed *printed)
 {
-    if (answer->type == KV_ANSWER_SCORE) {
+    if (answer->type == KV_REPLY_SCORE) {
         put_score(printed, answer, version);
         return;
     }
@@ -246,51 +246,51 @@ void resp_print(const struct kv_answer *answer, enum resp_version version,
         return;
     }
     switch (answer->type) {
-    case KV_ANSWER_OK:
+    case KV_REPLY_OK:
         put_words(printed, "+OK\r\n");
         break;
-    case KV_ANSWER_NULL:
+    case KV_REPLY_NULL:
         put_null(version, "$-1\r\n", printed);
         break;
-    case KV_ANSWER_NULL_ARRAY:
+    case KV_REPLY_NULL_ARRAY:
         put_null(version, "*-1\r\n", printed);
         break;
-    case KV_ANSWER_NUMBER:
+    case KV_REPLY_NUMBER:
         put_number(printed, ':', answer->number);
         break;
-    case KV_ANSWER_BYTES:
+    case KV_REPLY_BYTES:
         put_bytes(printed, answer->size);
         break;
-    case KV_ANSWER_WORD:
+    case KV_REPLY_STATUS:
         put_text(printed, '+', answer);
         break;
-    case KV_ANSWER_ARRAY:
+    case KV_REPLY_ARRAY:
         put_number(printed, '*', answer->number);
         break;
-    case KV_ANSWER_MAP:
+    case KV_REPLY_MAP:
         if (version == RESP_3)
             put_number(printed, '%', answer->number);
         else
             put_number(printed, '*', 2 * answer->number);
         break;
-    case KV_ANSWER_PAIRS:
+    case KV_REPLY_PAIRS:
         put_number(printed, '*', version == RESP_3 ? answer->number : 2 * answer->number);
         break;
-    case KV_ANSWER_PAIR:
+    case KV_REPLY_PAIR:
         put_words(printed, version == RESP_3 ? "*2\r\n" : "");
         break;
-    case KV_ANSWER_STREAMS:
+    case KV_REPLY_STREAMS:
         put_number(printed, version == RESP_3 ? '%' : '*', answer->number);
         break;
-    case KV_ANSWER_STREAM:
+    case KV_REPLY_STREAM:
         put_words(printed, version == RESP_3 ? "" : "*2\r\n");
         break;
-    case KV_ANSWER_SCORE:
+    case KV_REPLY_SCORE:
         break;
-    case KV_ANSWER_REFUSAL:
+    case KV_REPLY_ERROR_TEXT:
         put_text(printed, '-', answer);
         break;
-    case KV_ANSWER_ERROR:
+    case KV_REPLY_ERROR:
         if (answer->error == KV_OTHER_VERSION)
             put(printed, "-VERSION %" PRId64 " is the key's\r\n", answer->number);
         else

@@ -108,7 +108,7 @@ enum step session_parse(struct client *client, const uint8_t *bytes, size_t size
 /* Sends a reply of the node. */
 void session_put_reply(struct client *client, const struct reply *reply);
 /* session_tell() sends a piece of the answer to a call. session_end_told() ends the answer. */
-void session_tell(struct client *client, const struct kv_answer *answer);
+void session_tell(struct client *client, const struct kv_reply *answer);
 void session_end_told(struct client *client);
 
 /* Whether the client wants no answer to the current request. */
@@ -116,7 +116,7 @@ bool session_is_silent(const struct session *session);
 
 /* These send pieces of an answer of this layer. session_put() sends encoded bytes. */
 void session_put(struct client *client, const void *bytes, size_t size);
-void session_say(struct client *client, enum kv_answer_type type);
+void session_say(struct client *client, enum kv_reply_type type);
 void session_say_number(struct client *client, int64_t number);
 void session_say_bytes(struct client *client, const void *bytes, size_t size);
 void session_say_text(struct client *client, const char *text); /* as a bulk string */
@@ -224,7 +224,7 @@ void session_queue(struct client *client, const struct request *request);
 /* The same for a command that this layer answers. */
 void session_queue_own(struct client *client, const struct command_input *input);
 /* If `answer` marks the place of such a command, sends that command's answer and returns true. */
-bool session_says_own(struct client *client, const struct kv_answer *answer);
+bool session_says_own(struct client *client, const struct kv_reply *answer);
 /* Forgets these commands and their answers, when the transaction is over. */
 void session_forget_own(struct session *session);
 void session_forget_watched(struct session *session);
@@ -236,4 +236,4 @@ enum step session_ask_about(struct client *client, const struct command_input *i
                             const struct request *request);
 /* While an answer to WATCH or SUBSCRIBE arrives: stores versions, and returns true, since `answer` is
  * not for the client, unless it is an error that refuses WATCH. */
-bool session_hears(struct session *session, const struct kv_answer *answer);
+bool session_hears(struct session *session, const struct kv_reply *answer);

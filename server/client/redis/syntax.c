@@ -306,15 +306,15 @@ static void add_number(struct reader *reader, const struct part *part, int64_t n
         return;
     }
     bytes_store(bytes, size, (uint64_t)number);
-    op_add_copy(reader->scratch, &(struct kv_argument){ bytes, size });
+    command_add_copy(reader->scratch, &(struct kv_argument){ bytes, size });
 }
 
 /* Older nodes have nothing but strings. */
 static uint16_t option_of_type(const struct command_input *input, const struct kv_argument *name)
 {
     static const char *const names[] = {
-        [KV_TYPE_STRING] = "string",   [KV_TYPE_LIST] = "list", [KV_TYPE_SET] = "set",
-        [KV_TYPE_SORTED_SET] = "zset", [KV_TYPE_HASH] = "hash", [KV_TYPE_STREAM] = "stream",
+        [KV_TYPE_STRING] = "string", [KV_TYPE_LIST] = "list", [KV_TYPE_SET] = "set",
+        [KV_TYPE_ZSET] = "zset",     [KV_TYPE_HASH] = "hash", [KV_TYPE_STREAM] = "stream",
     };
 
     if (input->level < ENTRY_LEVEL_DATABASES)
@@ -340,10 +340,10 @@ static const char *take_value(struct reader *reader, const struct part *part, bo
     switch (kind->type) {
     case KIND_KEY:
         error = command_check_key(reader->input, reader->scratch, argument);
-        op_add(reader->scratch, argument);
+        command_add(reader->scratch, argument);
         return error;
     case KIND_BYTES:
-        op_add(reader->scratch, argument);
+        command_add(reader->scratch, argument);
         return NULL;
     case KIND_TYPE:
         op->options = option_of_type(reader->input, argument);

@@ -68,7 +68,7 @@ size_t text_swallow(uint64_t *swallow, const uint8_t *bytes, size_t size);
 
 /* The reply for the store's answer about one key. `pieces`: all pieces of the answer. */
 #define TEXT_PIECES_MAX 4
-struct reply text_reply_of(const struct kv_answer *pieces);
+struct reply text_reply_of(const struct kv_reply *pieces);
 /* An error text: why a value cannot be sent. */
 #define TEXT_TOO_LARGE "ERR ClientMemoryBytes: the value is larger than this node may send"
 
@@ -77,7 +77,7 @@ struct reply text_reply_of(const struct kv_answer *pieces);
 struct text_printed {
     size_t head_size;
     uint8_t head[TEXT_HEAD_MAX];
-    const struct kv_answer *value; /* or NULL */
+    const struct kv_reply *value; /* or NULL */
 };
 void text_print(const struct reply *reply, struct text_printed *printed);
 

@@ -15,9 +15,9 @@ const char node_lost_rights[] =
 void node_tell_lost_rights(const struct kv_listener *listener)
 {
     listener->tell(listener->context,
-                   &(struct kv_answer){ .type = KV_ANSWER_REFUSAL,
-                                        .bytes = (const uint8_t *)node_lost_rights,
-                                        .size = sizeof node_lost_rights - 1 });
+                   &(struct kv_reply){ .type = KV_REPLY_ERROR_TEXT,
+                                       .bytes = (const uint8_t *)node_lost_rights,
+                                       .size = sizeof node_lost_rights - 1 });
 }
 
 void node_refresh_users(struct node *node)

@@ -289,7 +289,7 @@ static const char *why_too_much(const struct node *node, const struct kv_cost *c
 {
     if (node_stalls_older(node, cost->work))
         return node_too_much_for_older + strlen("ERR ");
-    if (cost->told > node_answer_max(node))
+    if (cost->told > node_reply_max(node))
         return "the answer may be longer than half of ClientMemoryBytes: ask for less at a time";
     return NULL;
 }
@@ -471,7 +471,7 @@ uint32_t node_value_size(void *context, const struct client *client, struct requ
                                   : CLIENT_READS_AT_ONCE_BYTES;
         size = work > size ? work : size;
     }
-    return (uint32_t)(size < node_answer_max(node) ? size : node_answer_max(node));
+    return (uint32_t)(size < node_reply_max(node) ? size : node_reply_max(node));
 }
 
 /* Saves a snapshot of this node's store. Every node has its own, whatever its role. */
@@ -581,7 +581,7 @@ static enum client_verdict pass_on(struct node *node, struct client *client,
                          : node_read_here(node, client, request);
 }
 
-uint64_t node_answer_max(const struct node *node)
+uint64_t node_reply_max(const struct node *node)
 {
     const struct config_limits *limits = &node->config->limits;
     const uint64_t half = limits->client_memory_bytes / 2;

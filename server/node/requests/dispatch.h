@@ -53,7 +53,7 @@ bool node_log_own(struct node *node, const struct kv_record *record, const char 
 bool node_awaits_room(struct node *node);
 void node_retry_held_writes(struct node *node);
 /* The longest answer: half of ClientMemoryBytes, up to 2 GiB; at least OutputBytes. */
-uint64_t node_answer_max(const struct node *node);
+uint64_t node_reply_max(const struct node *node);
 /* Whether the cluster may have nodes that send no signs of life during so much work (kv/op/work.h). */
 bool node_stalls_older(const struct node *node, uint64_t work);
 extern const char node_too_much_for_older[]; /* the error */

@@ -35,9 +35,9 @@ bool node_freeze_if_asked(struct node *node, struct client *client, const struct
                           uint64_t clock_ms, const struct kv_listener *listener)
 {
     static const char text[] = "ERR 8 connections of this node have frozen a key: that is the most";
-    static const struct kv_answer refusal = { .type = KV_ANSWER_REFUSAL,
-                                              .bytes = (const uint8_t *)text,
-                                              .size = sizeof text - 1 };
+    static const struct kv_reply refusal = { .type = KV_REPLY_ERROR_TEXT,
+                                             .bytes = (const uint8_t *)text,
+                                             .size = sizeof text - 1 };
     _Static_assert(CLIENTS_FROZEN_MAX == 8, "as the text says");
 
     if (op->opcode != KV_OP_TYPE || client_is_gone(client) ||

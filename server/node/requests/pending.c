@@ -58,8 +58,8 @@ void node_tell_index(const struct node *node, struct client *client, uint64_t in
     const uint64_t numbers[] = { index, log_clock_ms(&node->clock, node->now_ns) };
 
     for (int i = 0; i < 2; i++)
-        listener.tell(listener.context, &(struct kv_answer){ .type = KV_ANSWER_NUMBER,
-                                                             .number = (int64_t)numbers[i] });
+        listener.tell(listener.context,
+                      &(struct kv_reply){ .type = KV_REPLY_NUMBER, .number = (int64_t)numbers[i] });
 }
 
 /* `key`: the place of the call's first key in the store, if known. Returns false if the client waits

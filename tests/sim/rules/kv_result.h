@@ -12,11 +12,11 @@ struct kv_result {
     uint64_t version; /* KV_OK of set and cas: the new one; KV_VERSION_DIFFERS: the key's */
 };
 
-static inline void kv_hear_result(void *context, const struct kv_answer *answer)
+static inline void kv_hear_result(void *context, const struct kv_reply *answer)
 {
     struct kv_result *result = (struct kv_result *)context;
-    bool is_version = answer->type == KV_ANSWER_OK || answer->form == KV_FORM_VERSION;
-    bool is_error = answer->type == KV_ANSWER_ERROR;
+    bool is_version = answer->type == KV_REPLY_OK || answer->form == KV_FORM_VERSION;
+    bool is_error = answer->type == KV_REPLY_ERROR;
 
     *result = (struct kv_result){ .status = KV_OK };
     if (is_version || is_error)

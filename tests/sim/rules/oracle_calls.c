@@ -198,10 +198,10 @@ static void apply_exec(struct oracle *oracle, const struct entry *entry, const s
 
 struct heard {
     bool is_any;
-    struct kv_answer first;
+    struct kv_reply first;
 };
 
-static void hear(void *context, const struct kv_answer *answer)
+static void hear(void *context, const struct kv_reply *answer)
 {
     struct heard *heard = context;
 
@@ -229,7 +229,7 @@ void calls_apply_to_reference(struct oracle *oracle, const struct kv_op *call,
 }
 
 static void apply_alone(struct oracle *oracle, const struct entry *entry, const struct kv_op *call,
-                        const struct kv_answer *answer)
+                        const struct kv_reply *answer)
 {
     struct meaning meaning;
     struct shadow_effect effect;
@@ -237,7 +237,7 @@ static void apply_alone(struct oracle *oracle, const struct entry *entry, const 
     if (!find_meaning(call, &meaning) || meaning.type != OP_CAS)
         ledger_fail_entry(oracle, entry, "S17", "holds a call that no client makes");
     shadow_apply(oracle->shadow, &meaning.command, &effect);
-    bool is_done = answer->type == KV_ANSWER_NUMBER;
+    bool is_done = answer->type == KV_REPLY_NUMBER;
     if (is_done != (effect.status == KV_OK) || (uint64_t)answer->number != effect.version ||
         !ledger_agrees_on(oracle, meaning.command.key, meaning.command.key_size))
         ledger_fail_entry(oracle, entry, "S19", "has a call on which store and model disagree");
@@ -264,7 +264,7 @@ void calls_apply(struct oracle *oracle, const struct entry *entry, const struct 
     if (call.opcode == KV_OP_SET_UNIX_TIME || messages_are_all(&call))
         return;
     if (call.opcode == KV_OP_MULTI)
-        apply_exec(oracle, entry, &call, heard.first.type != KV_ANSWER_NULL_ARRAY);
+        apply_exec(oracle, entry, &call, heard.first.type != KV_REPLY_NULL_ARRAY);
     else
         apply_alone(oracle, entry, &call, &heard.first);
 }

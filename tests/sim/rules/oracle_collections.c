@@ -75,10 +75,10 @@ struct hearing {
     bool has_head; /* that of the array which a transaction is answered with */
 };
 
-static void hear(void *context, const struct kv_answer *answer)
+static void hear(void *context, const struct kv_reply *answer)
 {
     struct hearing *hearing = context;
-    struct kv_answer piece = *answer;
+    struct kv_reply piece = *answer;
     struct resp_printed printed;
 
     hearing->before = hearing->text.size;
@@ -87,8 +87,8 @@ static void hear(void *context, const struct kv_answer *answer)
         return;
     }
     /* Lua has one null. */
-    if (piece.type == KV_ANSWER_NULL_ARRAY && hearing->request->way == COLLECTIONS_IN_SCRIPT)
-        piece.type = KV_ANSWER_NULL;
+    if (piece.type == KV_REPLY_NULL_ARRAY && hearing->request->way == COLLECTIONS_IN_SCRIPT)
+        piece.type = KV_REPLY_NULL;
     resp_print(&piece, RESP_2, &printed);
     add(&hearing->text, printed.head, printed.head_size);
     if (printed.has_bytes) {
@@ -233,11 +233,11 @@ static void note_taken(const struct oracle *oracle, const uint8_t *answer, size_
     }
 }
 
-static void note_pending(void *context, const struct kv_answer *answer)
+static void note_pending(void *context, const struct kv_reply *answer)
 {
     char text[24];
 
-    if (answer->type != KV_ANSWER_BYTES || answer->size >= sizeof text)
+    if (answer->type != KV_REPLY_BYTES || answer->size >= sizeof text)
         return;
     (void)snprintf(text, sizeof text, "%.*s\r", (int)answer->size, (const char *)answer->bytes);
     struct about_collections *entry = entry_of(context, text);

@@ -46,11 +46,11 @@ static const char *const keys[] = { "jobs0", "jobs1", "stash0", "stash1", "ranks
 static const char *const streams[] = { "log0", "log1" };
 #define LACKS_AT_FIRST (((LACK_GROUP1 << 1) - 1) & ~(LACK_LOG0 | LACK_LOG1))
 
-static void keep_number(void *context, const struct kv_answer *answer)
+static void keep_number(void *context, const struct kv_reply *answer)
 {
     int64_t *number = context;
 
-    if (*number < 0 && answer->type == KV_ANSWER_NUMBER)
+    if (*number < 0 && answer->type == KV_REPLY_NUMBER)
         *number = answer->number;
 }
 
@@ -158,12 +158,12 @@ struct taking {
     bool has_taken;
 };
 
-static void note_taken(void *context, const struct kv_answer *answer)
+static void note_taken(void *context, const struct kv_reply *answer)
 {
     struct taking *taking = context;
     const struct kv_argument bytes = { answer->bytes, answer->size };
 
-    if (answer->type != KV_ANSWER_BYTES)
+    if (answer->type != KV_REPLY_BYTES)
         return;
     taking->has_taken = true;
     if (number_of(&bytes) == 0)
@@ -322,12 +322,12 @@ void oracle_taker_lost(struct oracle *oracle, bool has_heard_all)
 
 /* -- The end ------------------------------------------------------------------------------------- */
 
-static void see(void *context, const struct kv_answer *answer)
+static void see(void *context, const struct kv_reply *answer)
 {
     struct oracle *oracle = context;
     uint64_t number = number_of(&(struct kv_argument){ answer->bytes, answer->size });
 
-    if (answer->type != KV_ANSWER_BYTES || number == 0)
+    if (answer->type != KV_REPLY_BYTES || number == 0)
         return;
     struct followed *element = get(oracle, number);
     if (element->was_taken)
@@ -342,12 +342,12 @@ struct reading {
     int64_t read;
 };
 
-static void see_entry(void *context, const struct kv_answer *answer)
+static void see_entry(void *context, const struct kv_reply *answer)
 {
     struct reading *reading = context;
     uint64_t number = number_of(&(struct kv_argument){ answer->bytes, answer->size });
 
-    if (answer->type != KV_ANSWER_BYTES || number == 0)
+    if (answer->type != KV_REPLY_BYTES || number == 0)
         return;
     if (reading->read-- > 0)
         get(reading->oracle, number)->is_there = true;

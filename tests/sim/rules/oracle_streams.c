@@ -20,7 +20,7 @@ static void add(struct buffer *buffer, const void *bytes, size_t size)
     buffer_add(buffer, bytes, size);
 }
 
-static void hear(void *context, const struct kv_answer *answer)
+static void hear(void *context, const struct kv_reply *answer)
 {
     struct buffer *text = context;
     struct resp_printed printed;
@@ -85,11 +85,11 @@ void oracle_stream_told(const struct oracle *oracle, const char *stream, struct 
     pass(after, strchr(answer + head_size, '\n') + 1, answer + size, count);
 }
 
-static void keep_id(void *context, const struct kv_answer *answer)
+static void keep_id(void *context, const struct kv_reply *answer)
 {
     struct kv_change_id *id = context;
 
-    if (answer->type == KV_ANSWER_BYTES)
+    if (answer->type == KV_REPLY_BYTES)
         *id =
             (struct kv_change_id){ bytes_load(answer->bytes, 8), bytes_load(answer->bytes + 8, 8) };
 }

@@ -133,7 +133,7 @@ static uint64_t hash_of_element(enum kv_type type, const struct element *element
 {
     const struct kv_argument *name = &element->name;
     const struct kv_argument score = { end - 8, 8 };
-    const struct kv_argument *value = type == KV_TYPE_SORTED_SET ? &score : &element->value;
+    const struct kv_argument *value = type == KV_TYPE_ZSET ? &score : &element->value;
     const uint64_t hash = hash_bytes(&sums.of_elements, name->bytes, name->size);
 
     if (type == KV_TYPE_SET || type == KV_TYPE_LIST)

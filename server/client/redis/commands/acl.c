@@ -108,7 +108,7 @@ static const char *add_words(const struct command_input *input, struct command_s
         if (why != NULL)
             return explain_word(scratch, ARGUMENT(i), why);
         if (word.size > 0)
-            op_add_copy(scratch, &word);
+            command_add_copy(scratch, &word);
     }
     return NULL;
 }
@@ -145,7 +145,7 @@ MAKER(make_acl)
         scratch->op.options = KV_KEEP_DEFAULT;
     for (uint32_t i = 2; i < (is_deleted ? input->count : 3) && error == NULL; i++) {
         error = check_name(ARGUMENT(i), is_deleted);
-        op_add_copy(scratch, ARGUMENT(i));
+        command_add_copy(scratch, ARGUMENT(i));
     }
     if (error == NULL && !is_deleted)
         error = add_words(input, scratch);
@@ -287,7 +287,7 @@ static enum step get(struct client *client, const struct command_input *input)
         return STEP_DONE;
     }
     if (rights == NULL) {
-        session_say(client, KV_ANSWER_NULL_ARRAY);
+        session_say(client, KV_REPLY_NULL_ARRAY);
         return STEP_DONE;
     }
     session_say_map(client, 6);
@@ -378,7 +378,7 @@ static enum step generate(struct client *client, const struct command_input *inp
 static enum step save(struct client *client, const struct command_input *input)
 {
     (void)input;
-    session_say(client, KV_ANSWER_OK);
+    session_say(client, KV_REPLY_OK);
     return STEP_DONE;
 }
 
@@ -479,7 +479,7 @@ static enum step say_denied(struct client *client, const struct command_input *i
         return refuse(client, "ERR wrong number of arguments for 'acl|log' command");
     if (input->count == 3 && argument_is(ARGUMENT(2), "reset")) {
         *denials = (struct denials){ .number = denials->number };
-        session_say(client, KV_ANSWER_OK);
+        session_say(client, KV_REPLY_OK);
         return STEP_DONE;
     }
     if (input->count == 3 && !argument_number(ARGUMENT(2), &count))

@@ -77,7 +77,7 @@ MAKER(make_bitfield)
     const char *error = NULL;
 
     op_begin(input, scratch, KV_OP_BITFIELD_RO);
-    op_add(scratch, ARGUMENT(1));
+    command_add(scratch, ARGUMENT(1));
     for (uint32_t i = 2; command_has(input, i) && error == NULL;) {
         if (argument_is(ARGUMENT(i), "overflow") && i + 1 < input->count) {
             error = parse_overflow(ARGUMENT(i + 1), &field.overflow);
@@ -87,7 +87,7 @@ MAKER(make_bitfield)
         uint8_t bytes[KV_FIELD_SIZE];
         error = parse_field(input, &i, &field);
         kv_field_encode(&field, bytes);
-        op_add_copy(scratch, &(struct kv_argument){ bytes, sizeof bytes });
+        command_add_copy(scratch, &(struct kv_argument){ bytes, sizeof bytes });
         if (field.action != KV_FIELD_GET)
             scratch->op.opcode = KV_OP_BITFIELD;
     }

@@ -19,7 +19,7 @@ static enum step refuse(struct client *client, const char *error)
 
 static enum step say_ok(struct client *client)
 {
-    session_say(client, KV_ANSWER_OK);
+    session_say(client, KV_REPLY_OK);
     return STEP_DONE;
 }
 
@@ -299,7 +299,7 @@ static enum step say_name(struct client *client, const struct command_input *inp
 {
     (void)input;
     if (client->session->name[0] == '\0')
-        session_say(client, KV_ANSWER_NULL);
+        session_say(client, KV_REPLY_NULL);
     else
         session_say_text(client, client->session->name);
     return STEP_DONE;

@@ -293,7 +293,7 @@ static enum step say_info(struct client *client, const struct command_input *inp
     for (uint32_t i = 2; command_has(input, i); i++) {
         const struct command *command = command_find(ARGUMENT(i));
         if (command == NULL)
-            session_say(client, KV_ANSWER_NULL);
+            session_say(client, KV_REPLY_NULL);
         else
             say_command(client, command);
     }

@@ -21,7 +21,7 @@ static enum step refuse(struct client *client, const char *error)
 
 static enum step say_ok(struct client *client)
 {
-    session_say(client, KV_ANSWER_OK);
+    session_say(client, KV_REPLY_OK);
     return STEP_DONE;
 }
 
@@ -154,7 +154,7 @@ static void make_saying(const struct command_input *input, struct command_scratc
                         const struct kv_argument *bytes, uint16_t option, struct request *request)
 {
     op_begin(input, scratch, KV_OP_LITERAL);
-    op_add(scratch, bytes);
+    command_add(scratch, bytes);
     scratch->op.options = option;
     (void)op_make(scratch, request);
 }
@@ -298,7 +298,7 @@ enum step session_select(struct client *client, const struct command_input *inpu
 enum step session_quit(struct client *client, const struct command_input *input)
 {
     (void)input;
-    session_say(client, KV_ANSWER_OK);
+    session_say(client, KV_REPLY_OK);
     client_end(client);
     return STEP_ENDS;
 }

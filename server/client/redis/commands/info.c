@@ -21,7 +21,7 @@ static enum step change_setting(struct client *client, const struct command_inpu
     else if (!keyspace_set(client->clients, ARGUMENT(3)))
         session_say_error(client, KEYSPACE_ERROR);
     else
-        session_say(client, KV_ANSWER_OK);
+        session_say(client, KV_REPLY_OK);
     return STEP_DONE;
 }
 
@@ -73,7 +73,7 @@ static enum step reset_counts(struct client *client, const struct command_input 
 {
     (void)input;
     client->clients->counted_before = client->clients->stats;
-    session_say(client, KV_ANSWER_OK);
+    session_say(client, KV_REPLY_OK);
     return STEP_DONE;
 }
 
@@ -103,7 +103,7 @@ static enum step say_zero(struct client *client, const struct command_input *inp
 static enum step say_ok(struct client *client, const struct command_input *input)
 {
     (void)input;
-    session_say(client, KV_ANSWER_OK);
+    session_say(client, KV_REPLY_OK);
     return STEP_DONE;
 }
 

@@ -120,7 +120,7 @@ MAKER(make_move)
         return error;
     if (scratch->op.numbers[0] == input->database)
         return "ERR source and destination objects are the same";
-    op_add(scratch, ARGUMENT(1));
+    command_add(scratch, ARGUMENT(1));
     return op_make(scratch, request);
 }
 
@@ -275,7 +275,7 @@ MAKER(make_object)
         return is_count ? "ERR wrong number of arguments for 'object|refcount' command"
                         : "ERR wrong number of arguments for 'object|encoding' command";
     op_begin(input, scratch, is_count ? KV_OP_EXISTS : (enum kv_opcode)command->opcode);
-    op_add(scratch, ARGUMENT(2));
+    command_add(scratch, ARGUMENT(2));
     return op_make(scratch, request);
 }
 
@@ -293,6 +293,6 @@ MAKER(make_memory)
     if (input->count == 5 && !argument_number(ARGUMENT(4), &samples))
         return command_no_number;
     op_begin(input, scratch, (enum kv_opcode)command->opcode);
-    op_add(scratch, ARGUMENT(2));
+    command_add(scratch, ARGUMENT(2));
     return op_make(scratch, request);
 }

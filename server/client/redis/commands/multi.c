@@ -145,7 +145,7 @@ void session_queue_own(struct client *client, const struct command_input *input)
 
     op_begin(input, scratch, KV_OP_LITERAL);
     for (uint32_t i = 0; command_has(input, i); i++)
-        op_add_copy(scratch, &input->arguments[i]);
+        command_add_copy(scratch, &input->arguments[i]);
     if (session->own.size + scratch->size > OWN_BYTES_MAX) {
         session->is_aborted = true;
         session_say_error(
@@ -155,7 +155,7 @@ void session_queue_own(struct client *client, const struct command_input *input)
     }
     add(session, &session->own, scratch->bytes, scratch->size);
     op_begin(input, scratch, KV_OP_LITERAL);
-    op_add(scratch, &own_place);
+    command_add(scratch, &own_place);
     scratch->op.options = KV_AS_WORD;
     (void)op_make(scratch, &request);
     session_queue(client, &request);
@@ -229,11 +229,11 @@ static void run_all_own(struct client *client, const struct command_input *exec)
     }
 }
 
-bool session_says_own(struct client *client, const struct kv_answer *answer)
+bool session_says_own(struct client *client, const struct kv_reply *answer)
 {
     struct session *session = client->session;
 
-    if (answer->type != KV_ANSWER_WORD)
+    if (answer->type != KV_REPLY_STATUS)
         return false;
     const struct kv_op own = { .arguments = session->own.bytes,
                                .arguments_size = session->own.size };
@@ -282,7 +282,7 @@ enum step session_exec(struct client *client, const struct command_input *input)
     }
     if (session->is_watch_refused) {
         session_end_multi(session);
-        session_say(client, KV_ANSWER_NULL_ARRAY);
+        session_say(client, KV_REPLY_NULL_ARRAY);
         return STEP_DONE;
     }
     run_all_own(client, input);
@@ -290,9 +290,10 @@ enum step session_exec(struct client *client, const struct command_input *input)
     scratch->op.database = 0; /* each of them names its own */
     scratch->op.numbers[0] = session->watched.count / 2;
     if (session->watched.count > 0) {
-        op_add_encoded(scratch, session->watched.bytes, session->watched.size,
-                       session->watched.count);
-        op_add_encoded(scratch, session->queued.bytes, session->queued.size, session->queued.count);
+        command_add_encoded(scratch, session->watched.bytes, session->watched.size,
+                            session->watched.count);
+        command_add_encoded(scratch, session->queued.bytes, session->queued.size,
+                            session->queued.count);
     } else { /* no copy is needed */
         scratch->op.arguments = session->queued.bytes;
         scratch->op.arguments_size = session->queued.size;
@@ -367,7 +368,7 @@ enum step session_watch(struct client *client, const struct command_input *input
         return refuse_watch(client, error);
     session->on_told = NULL;
     op_begin(input, scratch, KV_OP_WATCH);
-    op_add_all(input, scratch, 1);
+    command_add_all(input, scratch, 1);
     error = op_make(scratch, &request);
     if (error != NULL)
         return refuse_watch(client, error);
@@ -379,12 +380,12 @@ enum step session_watch(struct client *client, const struct command_input *input
     return session_ask_about(client, input, &request);
 }
 
-bool session_hears(struct session *session, const struct kv_answer *answer)
+bool session_hears(struct session *session, const struct kv_reply *answer)
 {
     if (session->asked.count == 0)
         return false;
     if (session->on_told == NULL &&
-        (answer->type == KV_ANSWER_REFUSAL || answer->type == KV_ANSWER_ERROR)) {
+        (answer->type == KV_REPLY_ERROR_TEXT || answer->type == KV_REPLY_ERROR)) {
         session->is_watch_refused = true;
         session->asked.count = 0;
         return false;
@@ -395,7 +396,7 @@ bool session_hears(struct session *session, const struct kv_answer *answer)
         .arguments_size = session->asked.size,
     };
     struct kv_argument key;
-    if (session->on_told != NULL || answer->type != KV_ANSWER_NUMBER ||
+    if (session->on_told != NULL || answer->type != KV_REPLY_NUMBER ||
         !kv_op_next(&keys, &session->asked_offset, &key))
         return true;
     uint8_t version[KV_WATCHED_SIZE_MAX];

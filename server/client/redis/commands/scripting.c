@@ -18,8 +18,8 @@ MAKER(make_eval)
     op_begin(input, scratch, (enum kv_opcode)command->opcode);
     scratch->op.options = command->options;
     scratch->op.numbers[0] = keys;
-    op_add(scratch, ARGUMENT(1));
-    op_add_all(input, scratch, 3);
+    command_add(scratch, ARGUMENT(1));
+    command_add_all(input, scratch, 3);
     return op_make_script(scratch, REQUEST_SCRIPT, request);
 }
 
@@ -50,7 +50,7 @@ MAKER(make_script)
         return opcode == SCRIPT_FLUSH ? "ERR SCRIPT FLUSH only support SYNC|ASYNC option"
                                       : command_error(command, scratch, command_wrong_count);
     op_begin(input, scratch, (enum kv_opcode)opcode);
-    op_add_all(input, scratch, 2);
+    command_add_all(input, scratch, 2);
     return op_make_script(scratch, opcode == SCRIPT_KILL ? REQUEST_SCRIPT : REQUEST_SCRIPTS,
                           request);
 }

@@ -276,7 +276,7 @@ static enum step say_address(struct client *client, const struct command_input *
     const struct member_lines *members = members_of(client);
 
     if (members->master < 0 || !is_served(client->clients, ARGUMENT(2))) {
-        session_say(client, KV_ANSWER_NULL_ARRAY);
+        session_say(client, KV_REPLY_NULL_ARRAY);
         return STEP_DONE;
     }
     session_say_array(client, 2);
@@ -356,7 +356,7 @@ static enum step reset_masters(struct client *client, const struct command_input
 static enum step flush_nothing(struct client *client, const struct command_input *input)
 {
     (void)input;
-    session_say(client, KV_ANSWER_OK);
+    session_say(client, KV_REPLY_OK);
     return STEP_DONE;
 }
 

@@ -113,7 +113,7 @@ static const char *add_new_id(struct command_scratch *scratch, const struct kv_a
         return id_error;
     bytes_store(bytes, sizeof bytes, id.ms);
     if (is_open)
-        op_add_copy(scratch, &(struct kv_argument){ bytes, sizeof bytes });
+        command_add_copy(scratch, &(struct kv_argument){ bytes, sizeof bytes });
     else
         id_add(scratch, &id);
     return NULL;
@@ -126,7 +126,7 @@ MAKER(make_xadd)
     struct id id;
 
     op_begin(input, scratch, KV_OP_XADD);
-    op_add_copy(scratch, ARGUMENT(1));
+    command_add_copy(scratch, ARGUMENT(1));
     const char *error = read_options(input, &at, scratch, &trimming);
     if (error == NULL && at < input->count)
         error = add_new_id(scratch, ARGUMENT(at));
@@ -140,7 +140,7 @@ MAKER(make_xadd)
         return "ERR The ID specified in XADD must be greater than 0-0";
     add_least(scratch, &trimming);
     for (at++; command_has(input, at); at++)
-        op_add_copy(scratch, ARGUMENT(at));
+        command_add_copy(scratch, ARGUMENT(at));
     return op_make(scratch, request);
 }
 
@@ -150,7 +150,7 @@ MAKER(make_xtrim)
     uint32_t at = 2;
 
     op_begin(input, scratch, (enum kv_opcode)command->opcode);
-    op_add_copy(scratch, ARGUMENT(1));
+    command_add_copy(scratch, ARGUMENT(1));
     const char *error = read_options(input, &at, scratch, &trimming);
     if (error == NULL && at < input->count)
         error = command_syntax_error;
@@ -165,7 +165,7 @@ MAKER(make_xtrim)
 MAKER(make_xdel)
 {
     op_begin(input, scratch, (enum kv_opcode)command->opcode);
-    op_add_copy(scratch, ARGUMENT(1));
+    command_add_copy(scratch, ARGUMENT(1));
     const char *error = ids_add(input, scratch, 2, input->count);
     return error != NULL ? error : op_make(scratch, request);
 }
@@ -198,7 +198,7 @@ MAKER(make_xsetid)
     op_begin(input, scratch, (enum kv_opcode)command->opcode);
     scratch->op.options = has_added ? KV_TO_GIVEN : 0;
     scratch->op.numbers[0] = added;
-    op_add_copy(scratch, ARGUMENT(1));
+    command_add_copy(scratch, ARGUMENT(1));
     id_add(scratch, &id);
     if (deleted_id.ms != 0 || deleted_id.seq != 0)
         id_add(scratch, &deleted_id);
@@ -214,7 +214,7 @@ MAKER(make_xrange)
     int64_t count = -1;
 
     op_begin(input, scratch, (enum kv_opcode)command->opcode);
-    op_add_copy(scratch, ARGUMENT(1));
+    command_add_copy(scratch, ARGUMENT(1));
     const char *error = id_add_bound(scratch, ARGUMENT(first), false);
     if (error == NULL)
         error = id_add_bound(scratch, ARGUMENT(5 - first), true);
@@ -240,11 +240,11 @@ static const char *add_stream(const struct command_input *input, struct command_
 
     if (error != NULL)
         return error;
-    op_add_copy(scratch, key);
+    command_add_copy(scratch, key);
     if (argument_is(after, "$"))
         id_add_none(scratch);
     else if (argument_is(after, "+"))
-        op_add_copy(scratch, after);
+        command_add_copy(scratch, after);
     else if (argument_is(after, ">"))
         return "ERR The > ID can be specified only when calling XREADGROUP using the GROUP <group> "
                "<consumer> option.";

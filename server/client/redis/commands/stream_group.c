@@ -17,10 +17,10 @@ static const char *add_names(const struct command_input *input, struct command_s
 {
     const char *error = command_check_key(input, scratch, ARGUMENT(at));
 
-    op_add_copy(scratch, ARGUMENT(at));
+    command_add_copy(scratch, ARGUMENT(at));
     for (uint32_t i = 1; i <= names && error == NULL; i++) {
         error = ARGUMENT(at + i)->size > KV_GROUP_NAME_MAX ? name_too_long : NULL;
-        op_add_copy(scratch, ARGUMENT(at + i));
+        command_add_copy(scratch, ARGUMENT(at + i));
     }
     return error;
 }
@@ -203,7 +203,7 @@ MAKER(make_xreadgroup)
         has_old = has_old || !argument_is(ARGUMENT(reading.streams + streams + i), ">");
         for (uint32_t n = 0; n < 2 && error == NULL; n++) {
             error = ARGUMENT(reading.group + n)->size > KV_GROUP_NAME_MAX ? name_too_long : NULL;
-            op_add_copy(scratch, ARGUMENT(reading.group + n));
+            command_add_copy(scratch, ARGUMENT(reading.group + n));
         }
     }
     scratch->wait_ms = has_old ? -1 : reading.wait_ms;
@@ -288,7 +288,7 @@ MAKER(make_xclaim)
     bytes_store(bytes, 8, (uint64_t)claiming.time);
     bytes_store(bytes + 8, 8, claiming.read.ms);
     bytes_store(bytes + 16, 8, claiming.read.seq);
-    op_add_copy(scratch, &(struct kv_argument){ bytes, sizeof bytes });
+    command_add_copy(scratch, &(struct kv_argument){ bytes, sizeof bytes });
     error = ids_add(input, scratch, 5, end);
     return error != NULL ? error : op_make(scratch, request);
 }
@@ -343,7 +343,7 @@ MAKER(make_xpending)
     if (error == NULL && input->count == first + 4 && ARGUMENT(first + 3)->size > KV_GROUP_NAME_MAX)
         error = name_too_long;
     if (input->count == first + 4)
-        op_add_copy(scratch, ARGUMENT(first + 3));
+        command_add_copy(scratch, ARGUMENT(first + 3));
     return error != NULL ? error : op_make(scratch, request);
 }
 

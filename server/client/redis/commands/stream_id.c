@@ -39,12 +39,12 @@ void id_add(struct command_scratch *scratch, const struct id *id)
 
     bytes_store(bytes, 8, id->ms);
     bytes_store(bytes + 8, 8, id->seq);
-    op_add_copy(scratch, &(struct kv_argument){ bytes, sizeof bytes });
+    command_add_copy(scratch, &(struct kv_argument){ bytes, sizeof bytes });
 }
 
 void id_add_none(struct command_scratch *scratch)
 {
-    op_add_copy(scratch, &(struct kv_argument){ (const uint8_t *)"", 0 });
+    command_add_copy(scratch, &(struct kv_argument){ (const uint8_t *)"", 0 });
 }
 
 const char *ids_add(const struct command_input *input, struct command_scratch *scratch,

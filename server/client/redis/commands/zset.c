@@ -48,7 +48,7 @@ static bool add_score(struct command_scratch *scratch, const struct kv_argument 
     if (!read_score(argument, &score))
         return false;
     store_score(score, bytes);
-    op_add_copy(scratch, &(struct kv_argument){ bytes, sizeof bytes });
+    command_add_copy(scratch, &(struct kv_argument){ bytes, sizeof bytes });
     return true;
 }
 
@@ -85,11 +85,11 @@ MAKER(make_zadd)
         return "ERR INCR option supports a single increment-element pair";
     op_begin(input, scratch, KV_OP_ZADD);
     scratch->op.options = given;
-    op_add_copy(scratch, ARGUMENT(1));
+    command_add_copy(scratch, ARGUMENT(1));
     for (; command_has(input, at); at += 2) {
         if (!add_score(scratch, ARGUMENT(at)))
             return "ERR value is not a valid float";
-        op_add_copy(scratch, ARGUMENT(at + 1));
+        command_add_copy(scratch, ARGUMENT(at + 1));
     }
     return op_make(scratch, request);
 }
@@ -109,7 +109,7 @@ static const char *add_score_bound(struct command_scratch *scratch,
         return "ERR min or max is not a float";
     store_score(score, bytes);
     bytes[8] = is_open;
-    op_add_copy(scratch, &(struct kv_argument){ bytes, sizeof bytes });
+    command_add_copy(scratch, &(struct kv_argument){ bytes, sizeof bytes });
     return NULL;
 }
 
@@ -120,7 +120,7 @@ static const char *add_name_bound(struct command_scratch *scratch,
 
     if (first != '[' && first != '(' && (argument->size != 1 || (first != '-' && first != '+')))
         return "ERR min or max not valid string range item";
-    op_add_copy(scratch, argument);
+    command_add_copy(scratch, argument);
     return NULL;
 }
 
@@ -145,7 +145,7 @@ MAKER(make_range)
     scratch->op.options = read.options;
     memcpy(scratch->op.numbers, read.numbers, sizeof read.numbers);
     for (uint32_t i = 0; i < keys; i++)
-        op_add_copy(scratch, ARGUMENT(1 + i));
+        command_add_copy(scratch, ARGUMENT(1 + i));
     for (uint32_t i = 0; i < 2 && error == NULL; i++) {
         const struct kv_argument *bound = ARGUMENT(1 + keys + i);
         if ((read.options & KV_BY_SCORE) != 0)
@@ -155,7 +155,7 @@ MAKER(make_range)
         else if (!argument_number(bound, &ranks[i]))
             error = command_no_number;
         else
-            op_add_copy(scratch, &(struct kv_argument){ bound->bytes, 0 });
+            command_add_copy(scratch, &(struct kv_argument){ bound->bytes, 0 });
     }
     if (is_by_rank)
         memcpy(scratch->op.numbers, ranks, sizeof ranks);
@@ -223,14 +223,14 @@ MAKER(make_zcombine)
     scratch->op.numbers[0] = command->numbers[0];
     scratch->op.numbers[1] = found.aggregate;
     if (stores) {
-        op_add_copy(scratch, ARGUMENT(1));
-        op_add_copy(scratch, &nothing);
+        command_add_copy(scratch, ARGUMENT(1));
+        command_add_copy(scratch, &nothing);
     }
     for (uint32_t i = 0; i < keys; i++) {
         error = command_check_key(input, scratch, ARGUMENT(first + i));
         if (error != NULL)
             return error;
-        op_add_copy(scratch, ARGUMENT(first + i));
+        command_add_copy(scratch, ARGUMENT(first + i));
         if (!add_score(scratch, found.weights != NULL ? &found.weights[i] : &one))
             return "ERR weight value is not a float";
     }

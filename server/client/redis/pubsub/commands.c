@@ -144,7 +144,7 @@ enum step session_subscribe(struct client *client, const struct command_input *i
     client->session->on_told = end_subscribe;
     client->session->subscribes_to = kind_of(input);
     op_begin(input, scratch, KV_OP_LITERAL);
-    op_add(scratch, &(struct kv_argument){ (const uint8_t *)"", 0 });
+    command_add(scratch, &(struct kv_argument){ (const uint8_t *)"", 0 });
     (void)op_make(scratch, &request);
     request.is_for_this_node = true;
     return session_ask_about(client, input, &request);

@@ -308,14 +308,14 @@ static int64_t count_subscribers(const struct subscriptions *subscriptions, enum
     return (int64_t)count;
 }
 
-void clients_count_subscribers(const struct clients *clients, struct kv_answer *answer)
+void clients_count_subscribers(const struct clients *clients, struct kv_reply *answer)
 {
     const struct kv_argument channel = { answer->bytes, answer->size };
 
     if (answer->form != KV_FORM_SUBSCRIBERS)
         return;
-    *answer = (struct kv_answer){
-        .type = KV_ANSWER_NUMBER,
+    *answer = (struct kv_reply){
+        .type = KV_REPLY_NUMBER,
         .number =
             count_subscribers(&clients->subscriptions,
                               answer->number != 0 ? MESSAGE_SHARDED : MESSAGE_PLAIN, &channel),
@@ -424,7 +424,7 @@ static void tell(struct client *client, const struct message *message, uint8_t *
     }
     head[0] = client->session->version == RESP_3 ? '>' : '*';
     client_put(client, head, size);
-    client_put_bytes(client, &(struct kv_answer){
+    client_put_bytes(client, &(struct kv_reply){
                                  .bytes = message->text,
                                  .size = (uint32_t)message->size,
                                  .keeper = message->size < LENT_SIZE_MIN ? NULL : message->block,

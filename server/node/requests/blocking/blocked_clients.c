@@ -120,7 +120,7 @@ void node_waits_release(struct node *node)
 /* -- Answers ----------------------------------------------------------------------------------- */
 
 /* Answers the client with this one piece, or with `reply`. With neither, it was told the answer. */
-static void answer(struct wait *wait, const struct kv_answer *piece, const struct reply *reply)
+static void answer(struct wait *wait, const struct kv_reply *piece, const struct reply *reply)
 {
     struct client *client = wait->client;
 
@@ -150,10 +150,10 @@ static void answer_end(struct node *node, struct wait *wait)
                                    .error = REPLY_UNAVAILABLE,
                                    .text = stopping };
     static const char text[] = "UNBLOCKED client unblocked via CLIENT UNBLOCK";
-    static const struct kv_answer unblocked = { .type = KV_ANSWER_REFUSAL,
-                                                .bytes = (const uint8_t *)text,
-                                                .size = sizeof text - 1 };
-    static const struct kv_answer null = { .type = KV_ANSWER_NULL_ARRAY };
+    static const struct kv_reply unblocked = { .type = KV_REPLY_ERROR_TEXT,
+                                               .bytes = (const uint8_t *)text,
+                                               .size = sizeof text - 1 };
+    static const struct kv_reply null = { .type = KV_REPLY_NULL_ARRAY };
 
     if (wait->end == WAIT_STOPPED) {
         node->counters.unavailable++;
@@ -645,7 +645,7 @@ struct taken {
 static void read_taken(const struct buffer *answer, bool is_sorted, struct taken *taken)
 {
     const size_t most = answer->size / RELAY_PIECE_SIZE;
-    struct kv_answer piece;
+    struct kv_reply piece;
 
     taken->arguments = calloc(most, sizeof *taken->arguments);
     taken->scores = calloc(most, sizeof *taken->scores);
@@ -654,11 +654,11 @@ static void read_taken(const struct buffer *answer, bool is_sorted, struct taken
     for (size_t at = 0; at < answer->size;) {
         at += answer_piece(buffer_front(answer) + at, answer->size - at, &piece);
         uint32_t i = taken->count;
-        if (piece.type == KV_ANSWER_BYTES) {
+        if (piece.type == KV_REPLY_BYTES) {
             taken->arguments[i + (is_sorted && i > 0)] =
                 (struct kv_argument){ piece.bytes, piece.size };
             taken->count++;
-        } else if (piece.type == KV_ANSWER_SCORE) { /* it comes after its member, and goes before */
+        } else if (piece.type == KV_REPLY_SCORE) { /* it comes after its member, and goes before */
             store_u64(taken->scores[i], (uint64_t)piece.number);
             taken->arguments[i - 1] = (struct kv_argument){ taken->scores[i], 8 };
             taken->count++;
@@ -740,9 +740,9 @@ static void put_back(struct node *node, const struct kv_record *record)
 
 /* A call for a wait of this node was applied. Its answer begins with `first`; see struct hearing. */
 static void take_answer(struct node *node, const struct kv_record *record,
-                        const struct kv_answer *first)
+                        const struct kv_reply *first)
 {
-    const bool is_error = first->type == KV_ANSWER_ERROR;
+    const bool is_error = first->type == KV_REPLY_ERROR;
     struct wait *wait = find(&node->waits, record->sequence);
 
     if (wait != NULL && wait->client != NULL) {
@@ -757,16 +757,16 @@ static void take_answer(struct node *node, const struct kv_record *record,
         drop(node, wait);
 }
 
-static void keep_piece(void *context, const struct kv_answer *piece)
+static void keep_piece(void *context, const struct kv_reply *piece)
 {
     answer_put(context, piece);
 }
 
-static void keep_number(void *context, const struct kv_answer *answer)
+static void keep_number(void *context, const struct kv_reply *answer)
 {
     int64_t *number = context;
 
-    *number = answer->type == KV_ANSWER_NUMBER ? answer->number : 0;
+    *number = answer->type == KV_REPLY_NUMBER ? answer->number : 0;
 }
 
 /* Of the key that the call takes from: the first one that exists. */
@@ -812,23 +812,23 @@ static bool is_wrong_source(const struct node *node, const struct kv_record *rec
 /* Passes on an answer that has elements. A null or an error is one piece, and may not end the wait. */
 struct hearing {
     struct kv_listener to; /* the client, or `waits->answer` if that has gone; or none */
-    struct kv_answer first;
+    struct kv_reply first;
     bool has_begun;
 };
 
-static bool is_null(const struct kv_answer *piece)
+static bool is_null(const struct kv_reply *piece)
 {
-    return piece->type == KV_ANSWER_NULL || piece->type == KV_ANSWER_NULL_ARRAY;
+    return piece->type == KV_REPLY_NULL || piece->type == KV_REPLY_NULL_ARRAY;
 }
 
-static void pass_on(void *context, const struct kv_answer *piece)
+static void pass_on(void *context, const struct kv_reply *piece)
 {
     struct hearing *hearing = context;
 
     if (!hearing->has_begun) {
         hearing->has_begun = true;
         hearing->first = *piece;
-        if (is_null(piece) || piece->type == KV_ANSWER_ERROR)
+        if (is_null(piece) || piece->type == KV_REPLY_ERROR)
             hearing->to.tell = NULL;
     }
     if (hearing->to.tell != NULL)
@@ -856,9 +856,9 @@ bool node_apply_wait(struct node *node, const struct kv_record *record)
         hearing.to = client_listener(wait->client);
     }
     kv_apply(node->kv, record, &(struct kv_listener){ .tell = pass_on, .context = &hearing });
-    const struct kv_answer *first = &hearing.first;
+    const struct kv_reply *first = &hearing.first;
     const bool is_nothing =
-        is_null(first) || (first->type == KV_ANSWER_ERROR && first->error == KV_WRONG_TYPE &&
+        is_null(first) || (first->type == KV_REPLY_ERROR && first->error == KV_WRONG_TYPE &&
                            is_wrong_source(node, record));
     if (waiter != NULL)
         node_wanted_applied(node, waiter, !is_nothing);

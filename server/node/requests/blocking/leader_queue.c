@@ -64,11 +64,11 @@ void node_wanted_changed(struct node *node, struct awaited_key *key)
         list_append(&node->wanted.changed, &key->in_changed);
 }
 
-static void keep_number(void *context, const struct kv_answer *answer)
+static void keep_number(void *context, const struct kv_reply *answer)
 {
     int64_t *number = context;
 
-    *number = answer->type == KV_ANSWER_NUMBER ? answer->number : -1;
+    *number = answer->type == KV_REPLY_NUMBER ? answer->number : -1;
 }
 
 /* How many elements the key has in the store; -1: its value is of another type, or its group has

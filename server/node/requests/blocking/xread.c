@@ -28,18 +28,18 @@ struct hearing {
 };
 
 /* A client that waits does not mind if a key has got a value of another type. */
-static void hear(void *context, const struct kv_answer *answer)
+static void hear(void *context, const struct kv_reply *answer)
 {
     struct hearing *hearing = context;
 
     if (!hearing->has_begun)
-        hearing->is_nothing = answer->type == KV_ANSWER_ARRAY ||
-                              (hearing->is_again && answer->type == KV_ANSWER_ERROR);
+        hearing->is_nothing =
+            answer->type == KV_REPLY_ARRAY || (hearing->is_again && answer->type == KV_REPLY_ERROR);
     hearing->has_begun = true;
     hearing->told += answer->size;
     if (!hearing->is_nothing && hearing->to.tell != NULL)
         hearing->to.tell(hearing->to.context, answer);
-    if (hearing->is_nothing && answer->type == KV_ANSWER_BYTES) {
+    if (hearing->is_nothing && answer->type == KV_REPLY_BYTES) {
         if (!buffer_reserve(&hearing->ids, answer->size))
             abort();
         buffer_add(&hearing->ids, answer->bytes, answer->size);

@@ -16,7 +16,7 @@ static bool is_too_long(const struct node_lane *lane, size_t before)
 }
 
 /* An answer that will be dropped is not collected to its end. */
-static void keep_piece(void *context, const struct kv_answer *answer)
+static void keep_piece(void *context, const struct kv_reply *answer)
 {
     struct node_lane *lane = context;
 

@@ -78,7 +78,7 @@ static bool has_changed(struct node *node, const struct kv_argument *key,
 
     return version->size < sizeof(uint64_t) || version->size > KV_WATCHED_SIZE_MAX ||
            database >= KV_DATABASES || key->size > KV_KEY_SIZE_MAX ||
-           load_u64(version->bytes) != kv_draft_version(node->scripts.draft, database, key);
+           load_u64(version->bytes) != kv_overlay_version(node->scripts.overlay, database, key);
 }
 
 /* EXEC. The arguments are keys with their versions, then scripts and calls. */
@@ -94,12 +94,12 @@ static void run_together(struct node *node, const struct kv_op *op, struct buffe
         (void)kv_op_next(op, &offset, &version);
         steps_add(&node->steps);
         if (has_changed(node, &key, &version)) {
-            answer_put(answer, &(struct kv_answer){ .type = KV_ANSWER_NULL_ARRAY });
+            answer_put(answer, &(struct kv_reply){ .type = KV_REPLY_NULL_ARRAY });
             return;
         }
     }
-    answer_put(answer, &(struct kv_answer){ .type = KV_ANSWER_ARRAY,
-                                            .number = op->count - 2 * op->numbers[0] });
+    answer_put(answer, &(struct kv_reply){ .type = KV_REPLY_ARRAY,
+                                           .number = op->count - 2 * op->numbers[0] });
     while (kv_op_next(op, &offset, &item)) {
         if (!kv_op_parse(item.bytes, item.size, &one))
             one = (struct kv_op){ 0 };
@@ -177,15 +177,15 @@ static uint64_t now_ns(void *context)
     return os_now_ns(node->os);
 }
 
-void node_begin_draft(struct node *node, uint64_t clock_ms)
+void node_begin_overlay(struct node *node, uint64_t clock_ms)
 {
     struct node_scripts *scripts = &node->scripts;
 
-    if (scripts->draft == NULL) {
+    if (scripts->overlay == NULL) {
         const struct kv_allocator allocator = node_draft_allocator(&node->store_source);
-        scripts->draft = kv_draft_new(&allocator, node->identity.hash_key);
+        scripts->overlay = kv_overlay_new(&allocator, node->identity.hash_key);
     }
-    kv_draft_begin(scripts->draft, node->kv, clock_ms);
+    kv_overlay_begin(scripts->overlay, node->kv, clock_ms);
     scripts->clock_ms = clock_ms;
 }
 
@@ -220,7 +220,7 @@ static bool begin(struct node *node)
         return false;
     node_make_interpreter(node);
     if (scripts->turn == SCRIPTS_MAY_RUN) {
-        node_begin_draft(node, clock_ms);
+        node_begin_overlay(node, clock_ms);
         scripts->turn = SCRIPTS_RUN;
         scripts->began_ns = os_now_ns(node->os);
     }
@@ -237,11 +237,11 @@ bool node_read_by_script(struct node *node, const struct client *client,
         node_scripts_are_busy(node) || clock_ms == 0)
         return false;
     node_make_interpreter(node);
-    node_begin_draft(node, clock_ms);
+    node_begin_overlay(node, clock_ms);
     node_begin_program(node, client, request);
     scripts->program.reads_only = true;
     node_run_program(node, &request->op, &own);
-    kv_draft_end(scripts->draft);
+    kv_overlay_end(scripts->overlay);
     bool has_read = scripts->program.budget.reached == NULL;
     if (has_read && !buffer_reserve(answer, own.size))
         abort();
@@ -476,7 +476,7 @@ void node_end_scripts(struct node *node)
     if (scripts->turn == SCRIPTS_WAIT)
         return;
     if (scripts->turn != SCRIPTS_MAY_RUN)
-        kv_draft_end(scripts->draft);
+        kv_overlay_end(scripts->overlay);
     scripts->turn = SCRIPTS_MAY_RUN;
     scripts->some_wait = scripts->some_wait_again;
 }
@@ -485,7 +485,7 @@ void node_scripts_release(struct node *node)
 {
     struct node_scripts *scripts = &node->scripts;
 
-    kv_draft_free(scripts->draft);
+    kv_overlay_free(scripts->overlay);
     scripts_free(scripts->interpreter);
     command_scratch_release(&scripts->scratch);
     command_scratch_release(&scripts->whole);

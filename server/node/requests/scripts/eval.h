@@ -64,7 +64,7 @@ enum node_script_turn {
 
 struct node_scripts {
     struct scripts *interpreter; /* for all but long scripts; this and `draft` may be NULL */
-    struct kv_draft *draft;
+    struct kv_overlay *overlay;
     /* `scratch` is for the current call. `whole` is for a request whose own calls use `scratch`. */
     struct command_scratch scratch, whole;
     struct node_program program;
@@ -111,7 +111,7 @@ void node_scripts_release(struct node *node);
 /* -- The steps of a program, also for long_script.c -------------------------------------------- */
 
 struct scripts *node_new_interpreter(struct node *node);
-void node_begin_draft(struct node *node, uint64_t clock_ms);
+void node_begin_overlay(struct node *node, uint64_t clock_ms);
 void node_begin_program(struct node *node, const struct client *client,
                         const struct request *request);
 void node_run_program(struct node *node, const struct kv_op *op, struct buffer *answer);

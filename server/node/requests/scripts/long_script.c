@@ -81,7 +81,7 @@ static void begin(struct node *node)
         abort();
     if (script->began_ns == 0)
         script->began_ns = node->now_ns;
-    node_begin_draft(node, log_clock_ms(&node->clock, node->now_ns));
+    node_begin_overlay(node, log_clock_ms(&node->clock, node->now_ns));
     node_begin_program(node, script->ops.ops[0].client, &script->request);
     program->interpreter = script->interpreter;
     program->identity = script->identity;
@@ -98,9 +98,9 @@ static void end_run(struct node *node)
     script->stack = NULL;
     buffer_release(&script->answer);
     buffer_release(&node->scripts.program.calls);
-    kv_draft_end(node->scripts.draft);
-    kv_draft_free(node->scripts.draft);
-    node->scripts.draft = NULL;
+    kv_overlay_end(node->scripts.overlay);
+    kv_overlay_free(node->scripts.overlay);
+    node->scripts.overlay = NULL;
 }
 
 /* Lets the program see that it has reached a limit, and return. */
@@ -309,7 +309,7 @@ enum client_verdict node_kill_script(struct node *node, struct client *client,
         return node_tell_error(client, request, "NOTBUSY No scripts in execution right now.");
     unwind(node, killed);
     finish(node);
-    answer_put(&answer, &(struct kv_answer){ .type = KV_ANSWER_OK });
+    answer_put(&answer, &(struct kv_reply){ .type = KV_REPLY_OK });
     const enum client_verdict verdict = node_answer_pieces(client, request, &answer);
     buffer_release(&answer);
     return verdict;

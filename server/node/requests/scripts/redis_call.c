@@ -24,18 +24,18 @@ static void tell_time(struct node *node, struct buffer *answer)
     const uint64_t numbers[] = { us / 1000000, us % 1000000 };
     char text[32];
 
-    answer_put(answer, &(struct kv_answer){ .type = KV_ANSWER_ARRAY, .number = 2 });
+    answer_put(answer, &(struct kv_reply){ .type = KV_REPLY_ARRAY, .number = 2 });
     for (int i = 0; i < 2; i++) {
         int size = snprintf(text, sizeof text, "%" PRIu64, numbers[i]);
-        answer_put(answer, &(struct kv_answer){ .type = KV_ANSWER_BYTES,
-                                                .bytes = (const uint8_t *)text,
-                                                .size = (uint32_t)size });
+        answer_put(answer, &(struct kv_reply){ .type = KV_REPLY_BYTES,
+                                               .bytes = (const uint8_t *)text,
+                                               .size = (uint32_t)size });
     }
 }
 
 uint64_t node_answer_room(const struct node *node, const struct buffer *answer)
 {
-    const uint64_t most = node_answer_max(node);
+    const uint64_t most = node_reply_max(node);
 
     return answer->size < most ? most - answer->size : 0;
 }
@@ -54,7 +54,7 @@ static const char *why_too_much(const struct node *node, size_t size, uint32_t a
         return "ERR until all nodes are upgraded, a script writes at most 65536 commands, keys and "
                "values, and 32 MiB";
     if (node_stalls_older(node,
-                          kv_draft_work(node->scripts.draft) + cost->work - program->cost.work))
+                          kv_overlay_work(node->scripts.overlay) + cost->work - program->cost.work))
         return node_too_much_for_older;
     if (all > SCRIPT_SHARED_BYTES_MAX && !node_runs_long_script(node))
         return script_too_slow; /* it needs an entry of its own */
@@ -66,7 +66,7 @@ static const char *why_too_much(const struct node *node, size_t size, uint32_t a
 static struct kv_cost lower_growth(const struct node *node, struct kv_cost cost, uint64_t more)
 {
     const uint64_t known =
-        kv_draft_bytes(node->scripts.draft).keys + node->scripts.program.unheld + more;
+        kv_overlay_bytes(node->scripts.overlay).keys + node->scripts.program.unheld + more;
 
     cost.grown = known < cost.grown ? known : cost.grown;
     return cost;
@@ -79,14 +79,14 @@ static uint64_t unheld_by(const struct node *node, const struct kv_op *op,
 {
     if (op->opcode != KV_OP_FLUSHDB)
         return op->opcode == KV_OP_COPY ? cost->grown : 0;
-    const struct kv_draft_bytes bytes = kv_draft_bytes(node->scripts.draft);
+    const struct kv_overlay_bytes bytes = kv_overlay_bytes(node->scripts.overlay);
     return bytes.keys + bytes.pages;
 }
 
 struct kv_cost node_program_cost(const struct node *node)
 {
     return lower_growth(node, node->scripts.program.cost,
-                        kv_draft_bytes(node->scripts.draft).pages);
+                        kv_overlay_bytes(node->scripts.overlay).pages);
 }
 
 const char node_script_out_of_room[] =
@@ -146,7 +146,7 @@ void node_log_saying(struct node *node, const uint8_t *bytes, size_t size)
     struct request request = { 0 };
 
     op_begin(&input, scratch, KV_OP_LITERAL);
-    op_add(scratch, &said);
+    command_add(scratch, &said);
     const char *error = op_make(scratch, &request);
     assert(error == NULL);
     (void)error;
@@ -187,16 +187,16 @@ struct hearing {
     const struct clients *clients;
     struct script_budget *budget;
     struct buffer *answer;
-    uint64_t answer_max; /* bytes */
+    uint64_t reply_max; /* bytes */
 };
 
-static void hear(void *context, const struct kv_answer *told)
+static void hear(void *context, const struct kv_reply *told)
 {
     const struct hearing *hearing = context;
-    struct kv_answer counted = *told, *piece = &counted;
+    struct kv_reply counted = *told, *piece = &counted;
 
     clients_count_subscribers(hearing->clients, piece);
-    if (hearing->answer->size + piece->size > hearing->answer_max)
+    if (hearing->answer->size + piece->size > hearing->reply_max)
         hearing->budget->reached = script_answer_too_long;
     if (script_spend(hearing->budget, 1 + piece->size / SCRIPT_BYTES_A_STEP))
         answer_put(hearing->answer, piece);
@@ -210,12 +210,12 @@ static void hear(void *context, const struct kv_answer *told)
 
 struct parts {
     int64_t cursor;
-    int pieces;             /* pieces of this part so far, from -SCAN_PIECES on */
-    struct kv_answer first; /* the first piece; its number is the sum over all parts */
+    int pieces;            /* pieces of this part so far, from -SCAN_PIECES on */
+    struct kv_reply first; /* the first piece; its number is the sum over all parts */
     struct hearing others;
 };
 
-static int64_t read_cursor(const struct kv_answer *piece)
+static int64_t read_cursor(const struct kv_reply *piece)
 {
     int64_t cursor = 0;
 
@@ -224,12 +224,12 @@ static int64_t read_cursor(const struct kv_answer *piece)
     return cursor;
 }
 
-static void on_part(void *context, const struct kv_answer *piece)
+static void on_part(void *context, const struct kv_reply *piece)
 {
     struct parts *parts = context;
     int64_t number = parts->first.number;
 
-    if (piece->type == KV_ANSWER_ERROR) { /* an error is the whole answer */
+    if (piece->type == KV_REPLY_ERROR) { /* an error is the whole answer */
         parts->pieces = 0;
         buffer_take(parts->others.answer, parts->others.answer->size);
     }
@@ -248,7 +248,7 @@ static void find_keys(struct node *node, const struct kv_op *op, const struct he
     struct buffer others = { 0 };
     struct parts parts = {
         .others = { hearing->clients, hearing->budget, &others,
-                    hearing->answer_max - hearing->answer->size },
+                    hearing->reply_max - hearing->answer->size },
     };
     const struct kv_listener listener = { on_part, &parts };
     struct kv_op part = *op;
@@ -258,8 +258,8 @@ static void find_keys(struct node *node, const struct kv_op *op, const struct he
     do {
         parts.pieces = -SCAN_PIECES;
         part.numbers[0] = parts.cursor;
-        kv_draft_apply(node->scripts.draft, &part, &listener);
-    } while (parts.cursor != 0 && parts.first.type == KV_ANSWER_ARRAY &&
+        kv_overlay_apply(node->scripts.overlay, &part, &listener);
+    } while (parts.cursor != 0 && parts.first.type == KV_REPLY_ARRAY &&
              script_look(hearing->budget));
     answer_put(hearing->answer, &parts.first);
     if (!buffer_reserve(hearing->answer, others.size))
@@ -272,7 +272,7 @@ static void find_keys(struct node *node, const struct kv_op *op, const struct he
 /* Reads and deletions fill a draft too, and StoreBytes does not stop them. */
 static void check_draft(struct node *node)
 {
-    const struct kv_draft_bytes bytes = kv_draft_bytes(node->scripts.draft);
+    const struct kv_overlay_bytes bytes = kv_overlay_bytes(node->scripts.overlay);
     const uint64_t all = bytes.keys + bytes.pages;
 
     if (all > DRAFT_BYTES_MIN && all > node->config->limits.store_bytes)
@@ -295,7 +295,7 @@ void node_carry_out(struct node *node, const struct kv_op *op, struct buffer *an
         return;
     }
     if (kv_op_is_write(op)) {
-        kv_draft_cost(node->scripts.draft, op, &cost);
+        kv_overlay_cost(node->scripts.overlay, op, &cost);
         if (program->runs_script && program->count == 0 && (cost.grown == 0 || cost.uses_reserve))
             program->uses_reserve = true;
         kv_cost_add(&sum, op, &cost);
@@ -309,7 +309,7 @@ void node_carry_out(struct node *node, const struct kv_op *op, struct buffer *an
     if (op->opcode == KV_OP_KEYS)
         find_keys(node, op, &hearing);
     else
-        kv_draft_apply(node->scripts.draft, op, &listener);
+        kv_overlay_apply(node->scripts.overlay, op, &listener);
     if (script_look(&program->budget) && node_runs_long_script(node)) /* any call may take long */
         check_draft(node);
 }
@@ -363,7 +363,7 @@ static void choose_database(struct node *node, const struct command_input *input
         return;
     }
     node->scripts.program.database = (uint32_t)number;
-    answer_put(answer, &(struct kv_answer){ .type = KV_ANSWER_OK });
+    answer_put(answer, &(struct kv_reply){ .type = KV_REPLY_OK });
 }
 
 /* redis.call() */

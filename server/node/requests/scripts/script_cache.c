@@ -34,9 +34,9 @@ static const char *resolve_one(struct node *node, const struct kv_op *op,
              (enum kv_opcode)SCRIPT_RUN);
     scratch->op.options = op->options;
     scratch->op.numbers[0] = op->numbers[0];
-    op_add_copy(scratch, &source);
+    command_add_copy(scratch, &source);
     while (kv_op_next(op, &offset, &argument))
-        op_add(scratch, &argument);
+        command_add(scratch, &argument);
     const char *error = op_make_script(scratch, REQUEST_SCRIPT, &request);
     *resolved = request.op;
     return error;
@@ -58,13 +58,13 @@ static const char *resolve_together(struct node *node, const struct kv_op *op,
     for (int64_t i = 0; kv_op_next(op, &offset, &argument); i++) {
         bool is_watched = i < 2 * op->numbers[0];
         if (is_watched || !kv_op_parse(argument.bytes, argument.size, &one)) {
-            op_add_copy(&scripts->whole, &argument);
+            command_add_copy(&scripts->whole, &argument);
             continue;
         }
         const char *error = resolve_one(node, &one, &scripts->scratch, &request.op);
         if (error != NULL)
             session_make_error(&input, &scripts->scratch, error, &request);
-        op_add_op(&scripts->whole, &request.op);
+        command_add_op(&scripts->whole, &request.op);
     }
     return op_make_script(&scripts->whole, REQUEST_SCRIPT, resolved);
 }
@@ -91,9 +91,9 @@ const char *node_resolve_scripts(struct node *node, const struct request *reques
 
 static void put_text(struct buffer *answer, const char *text)
 {
-    answer_put(answer, &(struct kv_answer){ .type = KV_ANSWER_BYTES,
-                                            .bytes = (const uint8_t *)text,
-                                            .size = (uint32_t)strlen(text) });
+    answer_put(answer, &(struct kv_reply){ .type = KV_REPLY_BYTES,
+                                           .bytes = (const uint8_t *)text,
+                                           .size = (uint32_t)strlen(text) });
 }
 
 static void load(struct scripts *interpreter, const struct kv_argument *source,
@@ -115,11 +115,11 @@ static void tell_known(struct scripts *interpreter, const struct kv_op *op, stru
     struct kv_argument hash, source;
     size_t offset = 0;
 
-    answer_put(answer, &(struct kv_answer){ .type = KV_ANSWER_ARRAY, .number = op->count });
+    answer_put(answer, &(struct kv_reply){ .type = KV_REPLY_ARRAY, .number = op->count });
     while (kv_op_next(op, &offset, &hash))
         answer_put(answer,
-                   &(struct kv_answer){ .type = KV_ANSWER_NUMBER,
-                                        .number = scripts_find(interpreter, &hash, &source) });
+                   &(struct kv_reply){ .type = KV_REPLY_NUMBER,
+                                       .number = scripts_find(interpreter, &hash, &source) });
 }
 
 enum client_verdict node_answer_pieces(struct client *client, const struct request *request,
@@ -163,7 +163,7 @@ enum client_verdict node_take_scripts(struct node *node, struct client *client,
         load(node->scripts.interpreter, &source, &answer);
     } else {
         scripts_forget(node->scripts.interpreter);
-        answer_put(&answer, &(struct kv_answer){ .type = KV_ANSWER_OK });
+        answer_put(&answer, &(struct kv_reply){ .type = KV_REPLY_OK });
     }
     enum client_verdict verdict = node_answer_pieces(client, request, &answer);
     buffer_release(&answer);
