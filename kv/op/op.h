@@ -29,7 +29,7 @@
  * answers null if the key does not exist.
  *
  * To add a call, write its opcode here, a row in op.c, its function, and its twin in the tests
- * (tests/unit/kv_twin_call.c). Its row has the feature level of the coming release, which keeps it
+ * (tests/unit/kv_twin_op.c). Its row has the feature level of the coming release, which keeps it
  * from older nodes. */
 #pragma once
 

@@ -1,5 +1,5 @@
 /* A small call costs little, however large its collection is, and whatever else the store has. That
- * costs are bounds of any call is in kv_twin_call_test.c. */
+ * costs are bounds of any call is in kv_twin_op_test.c. */
 #include "tests/unit/kv_said.h"
 
 #define LITTLE 100000u /* far less than a long value, or all members */

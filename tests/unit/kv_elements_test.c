@@ -1,5 +1,5 @@
-/* Hashes and sets where chance, size and time count. What each call does is in kv_call_test.c, and
- * beside a naive twin in kv_twin_call_test.c. */
+/* Hashes and sets where chance, size and time count. What each call does is in kv_op_test.c, and
+ * beside a naive twin in kv_twin_op_test.c. */
 #include <check.h>
 #include <inttypes.h>
 #include <stdio.h>

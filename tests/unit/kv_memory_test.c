@@ -9,8 +9,8 @@
 
 #include "kv/op/op.h"
 #include "kv/overlay/overlay.h"
-#include "tests/unit/kv_call_text.h"
 #include "tests/unit/kv_counting_allocator.h"
+#include "tests/unit/kv_op_text.h"
 
 #define LENGTH_OF(array) ((int)(sizeof(array) / sizeof((array)[0])))
 #define ELEMENT_MAX 5000u
@@ -42,7 +42,7 @@ static struct kv_stats stats_of(const struct kv *store)
     return stats;
 }
 
-/* Applies a call in the words of kv_call_text.h, and returns what it was to cost. */
+/* Applies a call in the words of kv_op_text.h, and returns what it was to cost. */
 __attribute__((format(printf, 1, 2))) static struct kv_cost run(const char *format, ...)
 {
     char text[256];

@@ -3,7 +3,7 @@
 #pragma once
 
 #include "kv/types/bitfield.h"
-#include "tests/unit/kv_twin_call.h"
+#include "tests/unit/kv_twin_op.h"
 
 /* What a field becomes that is `was` now. False: it is left as it is. */
 bool naive_change(const struct kv_field *field, int64_t was, int64_t *becomes);

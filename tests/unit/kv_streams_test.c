@@ -1,5 +1,5 @@
 /* Streams: what files may hold, and what logs mean. What each call does is compared with a naive twin in
- * kv_twin_call_test.c. */
+ * kv_twin_op_test.c. */
 #include <check.h>
 #include <inttypes.h>
 #include <stdlib.h>

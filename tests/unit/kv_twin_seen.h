@@ -1,11 +1,11 @@
 /* A call as the naive twin sees it, and how it answers: for the files that carry calls out
- * (kv_twin_call.c, kv_twin_elements.c for hashes and sets, kv_twin_lists.c, kv_twin_scores.c for
+ * (kv_twin_op.c, kv_twin_elements.c for hashes and sets, kv_twin_lists.c, kv_twin_scores.c for
  * sorted sets, kv_twin_samples.c, kv_twin_streams.c, and kv_twin_groups.c for those of streams). */
 #pragma once
 
 #include <string.h>
 
-#include "tests/unit/kv_twin_call.h"
+#include "tests/unit/kv_twin_op.h"
 
 static inline void say(struct heard *heard, enum kv_reply_type type)
 {

@@ -1,5 +1,5 @@
 /* Work and answers are bounded by the store in which a call is carried out (kv/op/work.h). That the work
- * does not depend on the past of a store is in kv_twin_call_test.c. */
+ * does not depend on the past of a store is in kv_twin_op_test.c. */
 #include "kv/op/work.h"
 #include "kv/overlay/overlay.h"
 #include "tests/unit/kv_said.h"

@@ -7,7 +7,7 @@
 
 #include "server/script/answer.h"
 #include "server/script/script.h"
-#include "tests/unit/kv_call_text.h"
+#include "tests/unit/kv_op_text.h"
 
 #define MS UINT64_C(1000000)
 

@@ -11,7 +11,7 @@
  *     kv_overlay         an n-th of the rounds
  *     kv_reload          every n-th seed
  *     kv_save            every n-th write to every key at every point
- *     kv_twin_call       every n-th seed
+ *     kv_twin_op       every n-th seed
  *     os_linux           page faults are not counted, where valgrind has its own
  *     peer_bulk          every n-th thin link
  *     peer_window        every n-th thin link, every n-th seed

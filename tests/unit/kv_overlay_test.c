@@ -6,9 +6,9 @@
 
 #include "kv/overlay/overlay.h"
 #include "tests/sim/rules/kv_result.h"
-#include "tests/unit/kv_call_text.h"
 #include "tests/unit/kv_counting_allocator.h"
-#include "tests/unit/kv_twin_call.h"
+#include "tests/unit/kv_op_text.h"
+#include "tests/unit/kv_twin_op.h"
 #include "tests/unit/slow.h"
 
 #define ROUNDS 2000

@@ -10,8 +10,8 @@
 #include "kv/overlay/overlay.h"
 #include "kv/store/notify.h"
 #include "tests/unit/forked.h"
-#include "tests/unit/kv_call_text.h"
 #include "tests/unit/kv_counting_allocator.h"
+#include "tests/unit/kv_op_text.h"
 
 static const uint8_t hash_key[KV_HASH_KEY_SIZE] = "sixteen byte key";
 

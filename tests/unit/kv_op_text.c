@@ -1,4 +1,4 @@
-#include "tests/unit/kv_call_text.h"
+#include "tests/unit/kv_op_text.h"
 
 #include <check.h>
 #include <inttypes.h>

@@ -147,8 +147,8 @@ END_TEST
 
 int main(void)
 {
-    Suite *suite = suite_create("node_outcomes");
-    TCase *tcase = tcase_create("node_outcomes");
+    Suite *suite = suite_create("node_in_doubt");
+    TCase *tcase = tcase_create("node_in_doubt");
     suite_add_tcase(suite, tcase);
     tcase_add_checked_fixture(tcase, begin_node, end_node);
     tcase_add_loop_test(tcase, an_entry_that_only_moves_the_clock_is_no_answer, 0, 2);

@@ -9,7 +9,7 @@
 #include "kv/store/state.h"
 #include "tests/sim/rules/kv_result.h"
 #include "tests/unit/kv_counting_allocator.h"
-#include "tests/unit/kv_twin_call.h"
+#include "tests/unit/kv_twin_op.h"
 #include "tests/unit/slow.h"
 
 #define STEPS 20000
@@ -254,7 +254,7 @@ int main(void)
     tcase_set_timeout(tc, 120);
     tcase_add_loop_test(tc, calls_do_what_the_naive_twin_does, 0, (int)(7 / test_stride()) + 1);
 
-    Suite *suite = suite_create("kv_twin_call");
+    Suite *suite = suite_create("kv_twin_op");
     suite_add_tcase(suite, tc);
     SRunner *runner = srunner_create(suite);
     srunner_run_all(runner, CK_ENV);
