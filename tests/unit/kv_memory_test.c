@@ -163,7 +163,7 @@ START_TEST(copies_go_with_a_large_database)
         run("COPY big copy%d ; 1 TO_GIVEN", i);
     run("SWAPDB ; 1 2");
     ck_assert_uint_gt(stats_of(kv).store_bytes, 2000 * UINT64_C(1000000));
-    run("2 CLEAR");
+    run("2 FLUSHDB");
     ck_assert_uint_lt(stats_of(kv).store_bytes, alone + 200000);
 }
 END_TEST

@@ -149,22 +149,22 @@ START_TEST(databases_are_exchanged_and_cleared)
     tell(overlay, "SET b 2", "OK");
     tell(overlay, "SWAPDB ; 0 5", "OK");
     tell(overlay, "DBSIZE", "0");
-    tell(overlay, "5 KEYS", "2");
+    tell(overlay, "5 DBSIZE", "2");
     tell(overlay, "5 GET a", "\"1\"");
     tell(overlay, "5 SCAN ; 0 100", "[\"0\" [\"a\" \"b\"]]");
     tell(overlay, "5 MOVE a a ; 0", "1");
     tell(overlay, "SCAN ; 0 100", "[\"0\" [\"a\"]]");
     tell(overlay, "FLUSHDB", "OK");
     tell(overlay, "DBSIZE", "0");
-    tell(overlay, "5 KEYS", "1");
+    tell(overlay, "5 DBSIZE", "1");
     tell(overlay, "FLUSHDB ; 1", "OK");
-    tell(overlay, "5 KEYS", "0");
+    tell(overlay, "5 DBSIZE", "0");
     for (char key[] = "5 GET a"; key[6] <= 'z'; key[6]++)
         tell(overlay, key, "null");
-    tell(overlay, "5 KEYS", "0");
+    tell(overlay, "5 DBSIZE", "0");
     tell(overlay, "5 SET one 1", "OK");
-    tell(overlay, "5 KEYS", "1");
-    tell(overlay, "5 RANDOM ; 5", "\"one\"");
+    tell(overlay, "5 DBSIZE", "1");
+    tell(overlay, "5 RANDOMKEY ; 5", "\"one\"");
     kv_overlay_free(overlay);
     kv_free(kv);
     ck_assert_uint_eq(counting.blocks, 0);
