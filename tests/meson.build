@@ -35,7 +35,7 @@ if not is_sanitized
   test('layers', find_program('check_layers'), suite: 'unit',
     args: ['--source', meson.project_source_root(), '--libs', raft_lib, kv_lib, leaf_lib,
            reactor_lib, storage_lib, tls_lib, peer_lib, client_lib, admin_lib, script_lib, config_lib,
-           node_lib, node_room_libs])
+           node_lib, node_room_libs, cli_lib])
   test('layers_self_test', find_program('check_layers'), suite: 'unit', timeout: 120,
     args: ['--self-test'])
   test('pages', find_program('pages_test.py'), suite: 'unit')
