@@ -2,8 +2,8 @@
 
 _Static_assert(sizeof(struct array) <= 16, "there is one for each of 16384 slots");
 
-/* The number of elements that are allocated for `count` of them: in steps of 4 to 64, so at most an
- * eighth more (or 3). */
+/* The capacity that is allocated for `count` elements: rounded up in steps of 4 to 64, so at most
+ * an eighth more (or 3). */
 static uint32_t array_room(uint32_t count)
 {
     uint32_t step = 4;
@@ -12,7 +12,7 @@ static uint32_t array_room(uint32_t count)
     return (count + step - 1) / step * step;
 }
 
-/* Resizes a block from `count` elements of `size` bytes to `new_count`. */
+/* Resizes an allocation from `count` elements of `size` bytes to `new_count`. */
 static void *fit(struct memory *memory, void *block, uint32_t count, uint32_t new_count,
                  size_t size)
 {
@@ -49,7 +49,7 @@ static size_t segment_size(const struct array *array)
     return (size_t)ARRAY_SEGMENT * array->element_size;
 }
 
-/* Appends segment `s`, which is not the first one. */
+/* Appends segment number `s` (at least 1) to the array's directory. */
 static void add_segment(struct array *array, struct memory *memory, uint32_t s)
 {
     if (s == 1)
@@ -99,7 +99,8 @@ void array_init(struct array *array, uint32_t element_size)
 uint32_t array_release(struct array *array, struct memory *memory, uint32_t blocks)
 {
     for (; array->count > ARRAY_SEGMENT && blocks > 0; blocks--) {
-        array->count -= (array->count - 1) % ARRAY_SEGMENT; /* pop the first: frees the segment */
+        array->count -= (array->count - 1) %
+                        ARRAY_SEGMENT; /* leaves one element in the segment: popping it frees it */
         array_pop(array, memory);
     }
     if (array->count > 0 && blocks > 0) {

@@ -30,8 +30,8 @@ struct array {
 };
 
 void array_init(struct array *array, uint32_t element_size); /* takes no memory */
-/* Frees at most `blocks` blocks of the array's memory. Returns how many it did not need: 0 if the
- * array may not be empty yet. */
+/* Frees the array incrementally: at most `blocks` allocations in one call. Returns the unused part
+ * of that budget; 0 means that the caller must call again. */
 uint32_t array_release(struct array *array, struct memory *memory, uint32_t blocks);
 
 /* Adds an element at the end. Its bytes are not initialized. */

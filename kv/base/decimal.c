@@ -13,7 +13,7 @@ static bool is_digit(uint8_t character)
     return character >= '0' && character <= '9';
 }
 
-/* The parts of a text. */
+/* A decimal number as text, split into digits and exponent. */
 struct parts {
     const uint8_t *digits; /* may include the point */
     uint32_t size;
@@ -59,7 +59,7 @@ static bool read_parts(const uint8_t *text, const uint8_t *end, struct parts *pa
     return true;
 }
 
-/* Adds 1 to the last place. Returns false if the number has no digit left for the carry. */
+/* Adds 1 to the least significant digit. Returns false on overflow. */
 static bool round_up(struct decimal *number)
 {
     for (int i = 0; i < DECIMAL_DIGITS; i++) {

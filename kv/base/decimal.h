@@ -20,7 +20,7 @@
 
 struct decimal {
     bool is_negative;
-    uint8_t digits[DECIMAL_DIGITS]; /* the last place first */
+    uint8_t digits[DECIMAL_DIGITS]; /* least significant first */
 };
 
 enum decimal_text { DECIMAL_READ, DECIMAL_MALFORMED, DECIMAL_TOO_LARGE };

@@ -6,8 +6,8 @@ struct element {
     uint32_t end; /* where the next element begins */
 };
 
-/* Starts after the '['. A class without a ']' ends with the pattern. A '-' makes a range only
- * between two bytes, and the second may be a ']'. */
+/* Matches a byte against a character class; `at` is just after the '['. A class without a ']' ends
+ * with the pattern. A '-' makes a range only between two bytes, and the second may be a ']'. */
 static struct element match_class(const struct glob *glob, uint32_t at, uint8_t byte)
 {
     const uint8_t *pattern = glob->pattern;
@@ -27,7 +27,7 @@ static struct element match_class(const struct glob *glob, uint32_t at, uint8_t 
                 (first <= last ? first <= byte && byte <= last : last <= byte && byte <= first);
         at++;
     }
-    at += at < glob->size; /* the ']' */
+    at += at < glob->size; /* skip the closing ']' */
     return (struct element){ is_in != is_excluded, at };
 }
 
@@ -53,8 +53,8 @@ static bool is_star(const struct glob *glob, uint32_t at)
  * it, a longer match of an earlier '*' does not help. */
 bool glob_matches(struct glob *glob, const uint8_t *text, uint32_t size)
 {
-    uint32_t at = 0, after_star = 0; /* in the pattern */
-    uint32_t i = 0, taken = 0;       /* in the text; the last '*' matches up to `taken` */
+    uint32_t at = 0, after_star = 0; /* offsets in the pattern */
+    uint32_t i = 0, taken = 0;       /* offsets in the text; the last '*' matches up to `taken` */
     bool has_star = false;
 
     while (i < size && glob->steps > 0) {

@@ -12,14 +12,14 @@
 struct memory {
     struct kv_allocator allocator;
     uint64_t bytes;
-    int64_t steps_left; /* until the next breath */
+    int64_t steps_left; /* steps until the next call of kv_allocator.breathe */
 };
 
 #define MEMORY_STEP_BYTES 1024u
 
-/* Every loop that may be long counts its rounds, so that the caller can breathe
- * (kv_allocator.breathe). A step is about a microsecond or less, or a KiB that is copied or compared.
- * No result may depend on the count: it differs between nodes. */
+/* Every loop that may be long counts its steps. Every so many steps, kv_allocator.breathe is
+ * called, so that a busy node still sends heartbeats. A step is about a microsecond or less, or a
+ * KiB that is copied or compared. No result may depend on the count: it differs between nodes. */
 void memory_breathe(struct memory *memory);
 
 static inline void memory_steps(struct memory *memory, size_t count)
@@ -44,8 +44,8 @@ void *memory_alloc(struct memory *memory, size_t size);
 void *memory_resize(struct memory *memory, void *block, size_t size, size_t new_size);
 void memory_release(struct memory *memory, void *block, size_t size);
 
-/* Keeps bytes of the caller instead of copying them (kv_allocator.keep). Returns their keeper, or
- * NULL if they must be copied. They count like an allocated block, since the caller would free them
- * if the store did not need them. */
+/* Takes a reference to the caller's bytes instead of copying them (kv_allocator.keep). Returns the
+ * reference, or NULL if they must be copied. They count as allocated memory, since the caller would
+ * free them if the store did not need them. */
 void *memory_keep(struct memory *memory, const uint8_t *bytes, size_t size);
 void memory_let_go(struct memory *memory, void *keeper, size_t size);

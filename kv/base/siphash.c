@@ -2,8 +2,8 @@
 
 #include "kv/base/siphash_rounds.h"
 
-/* Written out so that every compiler makes a single load of it. The loop below, for 8 bytes, is
- * half as fast with some compilers. */
+/* Loads 8 bytes, little-endian. Written out so that every compiler makes a single load of it: with
+ * some compilers a loop is half as fast. */
 static inline uint64_t load_word(const uint8_t *bytes)
 {
     return (uint64_t)bytes[0] | (uint64_t)bytes[1] << 8 | (uint64_t)bytes[2] << 16 |
@@ -11,7 +11,7 @@ static inline uint64_t load_word(const uint8_t *bytes)
            (uint64_t)bytes[6] << 48 | (uint64_t)bytes[7] << 56;
 }
 
-/* The last 0 to 7 bytes. */
+/* Loads the last 0 to 7 bytes of the input, little-endian. */
 static inline uint64_t load_rest(const uint8_t *bytes, size_t size)
 {
     uint64_t word = 0;
@@ -20,7 +20,7 @@ static inline uint64_t load_rest(const uint8_t *bytes, size_t size)
     return word;
 }
 
-/* `before`: how many bytes have been hashed already. */
+/* Hashes the rest of the input and returns the result. `before`: bytes that were hashed already. */
 static inline uint64_t finish(struct sip *s, size_t before, const uint8_t *bytes, size_t size)
 {
     size_t whole = size / 8 * 8;

@@ -5,8 +5,8 @@
  * no slower than the checksum and the copies that each value needs anyway, so the digests use it
  * too.
  *
- * It has two uses: the place of a key in its table, where chosen collisions would make look-ups
- * slow, and the digests. Each use has its own key, derived from the cluster's. */
+ * It has two uses: the bucket of a key in its hash table, where chosen collisions would make
+ * look-ups slow, and the digests. Each use has its own key, derived from the cluster's. */
 #pragma once
 
 #include <stddef.h>
@@ -16,13 +16,14 @@ struct hash_key {
     uint64_t k0, k1;
 };
 
-/* Derives the key for use number `use` from `bytes` (KV_HASH_KEY_SIZE of them). */
+/* Derives an independent SipHash key for each value of `use` from the cluster's key, `bytes`
+ * (KV_HASH_KEY_SIZE of them). */
 struct hash_key hash_key_derive(const uint8_t *bytes, uint64_t use);
 
 /* `bytes` may be NULL if `size` is 0. */
 uint64_t hash_bytes(const struct hash_key *key, const uint8_t *bytes, size_t size);
 
-/* The hash of one of several parts: of its number too. */
+/* Hashes a chunk of a long value, prefixed with the chunk's number. */
 uint64_t hash_part(const struct hash_key *key, uint64_t number, const uint8_t *bytes, size_t size);
 
 /* The hash of the words' little-endian bytes. */

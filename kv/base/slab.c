@@ -4,7 +4,7 @@
 #include <string.h>
 
 _Static_assert(SLAB_CHUNK_SIZE / SLAB_BLOCK_MIN <= 1u << SLAB_INDEX_BITS,
-               "the place of a block in its chunk fits the handle");
+               "the index of a block in its chunk fits the handle");
 
 static uint32_t class_of(uint32_t size)
 {

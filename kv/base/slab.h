@@ -6,7 +6,7 @@
  * search or keep. The price: the caller must be able to find every reference to the block that
  * moved.
  *
- *     handle = number of the chunk (21 bits) | place in the chunk (11 bits);  0 is no block
+ *     handle = number of the chunk (21 bits) | index in the chunk (11 bits);  0 is no block
  *
  * So the slabs hold at most 2^21 - 1 chunks of 32 KiB, 64 GiB. One more chunk would stop the
  * program, so memory limits must stay below that.
@@ -32,8 +32,9 @@
 
 struct slab_chunk {
     uint8_t *memory;
-    uint32_t stride;   /* bytes from block to block */
-    uint32_t previous; /* the previous chunk of the size, or next unused number; or 0 */
+    uint32_t stride; /* bytes from block to block */
+    uint32_t
+        previous; /* the previous chunk of this size class; if unused, the next unused chunk number; 0: none */
 };
 
 struct slab_class {
@@ -42,21 +43,22 @@ struct slab_class {
 };
 
 struct slab {
-    struct array chunks; /* chunk number n at n - 1 */
-    uint32_t unused;     /* the first chunk number without a chunk, or 0 */
+    struct array chunks; /* struct slab_chunk; chunk number n is at index n - 1 */
+    uint32_t unused;     /* head of the free list of chunk numbers, or 0 */
     uint8_t *spare;      /* the memory of one free chunk, or NULL */
     struct slab_class classes[SLAB_CLASSES];
 };
 
 void slab_init(struct slab *slab); /* takes no memory */
-/* Like array_release(), and drops all blocks. Nothing else may be done with the slab afterwards. */
+/* Frees the slab and all its blocks incrementally, like array_release(). Nothing else may be done
+ * with the slab afterwards. */
 uint32_t slab_release(struct slab *slab, struct memory *memory, uint32_t blocks);
 
 /* The bytes that a block of `size` (SLAB_BLOCK_MIN to SLAB_BLOCK_MAX) occupies, a multiple of 4.
  * Blocks with the same stride are interchangeable. Every block's address is a multiple of 4 too. */
 uint32_t slab_stride(uint32_t size);
 
-/* Whether there is room for one more block of this size. A store can reach SLAB_CHUNKS_MAX. */
+/* Whether one more block of this size can be allocated without exceeding SLAB_CHUNKS_MAX. */
 bool slab_has_room(const struct slab *slab, uint32_t size);
 
 uint32_t slab_alloc(struct slab *slab, struct memory *memory, uint32_t size);

@@ -35,8 +35,8 @@ static uint16_t divide(uint64_t word)
     return (uint16_t)(quotient << 12 ^ quotient << 5 ^ quotient);
 }
 
-/* The bytes that do not fill a word come first, since leading zeros make no difference. 16 bytes
- * take 15 ns; with two bytes at a time they would take 28 ns. */
+/* CRC-16, 8 bytes at a time. The bytes that do not fill a word come first, since leading zeros do
+ * not change a CRC. 16 bytes take 15 ns; with two bytes at a time they would take 28 ns. */
 uint16_t slot_crc16(const uint8_t *bytes, size_t size)
 {
     uint64_t first = 0;

@@ -5,8 +5,8 @@
 
 #include "kv/collection/set_builder.h"
 
-/* The elements of a bucket, about, and the most buckets: so many ends of buckets stay in the
- * processor's caches. */
+/* The target number of elements in a bucket, and the limit of buckets: with at most 2^14, the write
+ * positions of all buckets stay in the processor's caches. */
 #define BUCKET_ELEMENTS 512u
 #define BUCKET_BITS_MAX 14u
 #define BUCKET_BYTES_MIN 256u
@@ -93,7 +93,8 @@ bool builder_add(struct builder *builder, const uint8_t *packed)
     (void)tree_read(elements, packed, strings);
     if (builder->left == 0)
         return false;
-    if (builder->buckets != NULL) /* before the strings move, if they are in a page */
+    if (builder->buckets !=
+        NULL) /* do this first: appending may move the page that holds the strings */
         add_to_bucket(builder, packed, &strings[0]);
     if (!tree_append(elements, &builder->tail, strings))
         return false;

@@ -1,5 +1,5 @@
-/* Builds a large collection from its elements, which come in their order, as a save hands them out
- * (kv/store/save.c). This takes a fraction of the time that single changes would.
+/* Builds a large collection from its elements, which come already sorted, as a snapshot has them
+ * (kv/store/save.c). This takes a fraction of the time that single inserts would.
  *
  *     builder_start(&builder, pages, memory, type, count);
  *     builder_add(&builder, packed);                        for each element; then
@@ -22,8 +22,8 @@ struct builder {
     struct collection collection;
     struct memory *memory;
     uint32_t left;                  /* elements that are still to come */
-    struct tree_tail tail;          /* of the elements, then of the index */
-    struct builder_bucket *buckets; /* of a sorted set; or NULL */
+    struct tree_tail tail;          /* append state: first of the element tree, then of the index */
+    struct builder_bucket *buckets; /* sorted sets only; otherwise NULL */
     uint32_t bucket_bits;
     uint32_t next; /* the first bucket that is not in the index yet */
 };
@@ -31,11 +31,11 @@ struct builder {
 /* `count`: how many elements there will be, at least 1. */
 void builder_start(struct builder *builder, struct pages *pages, struct memory *memory,
                    enum kv_type type, uint32_t count);
-/* `packed`: an element for which element_decode() has returned its size. Returns false if it does
- * not come after all others, or if there are more than expected. */
+/* Appends an element in packed form, which element_decode() has accepted. Returns false if it does
+ * not sort after all earlier ones, or if there are more than expected. */
 bool builder_add(struct builder *builder, const uint8_t *packed);
-/* When no elements are left to come: does some of the remaining work, and returns how many bytes it
- * has moved. 0: the collection is whole. */
+/* Call it after the last element: builds the next slice of a sorted set's index, and returns how
+ * many bytes it has moved. 0: the collection is complete. */
 size_t builder_rest(struct builder *builder);
-/* Frees everything but the pages of the collection: then, or at any time. */
+/* Frees the builder's own memory, but not the collection's pages. May be called at any time. */
 void builder_release(struct builder *builder);

@@ -1,8 +1,8 @@
-/* Sorted sets have a second tree, the index: the same elements, ordered by name. An element of the
- * index is stale if the set itself does not have it. So a million members can be cut out of the set
- * at once, and of the index later: each change then looks at a few of its elements, one after the
- * other, and removes those that are stale; kv/store/sweep.c does the rest. There are some if the index
- * has more elements than the set. */
+/* A large sorted set has a second tree, the index: the same members, ordered by name, for look-ups
+ * such as ZSCORE. An index entry is stale if the set itself no longer has the member. So a million
+ * members can be removed from the set at once, and from the index lazily: each write checks the
+ * next few index entries and removes the stale ones; kv/store/sweep.c does the rest. There are
+ * stale entries exactly if the index has more elements than the set. */
 #include "kv/collection/collection.h"
 
 #include <assert.h>
@@ -11,11 +11,11 @@
 #include "kv/base/bytes.h"
 #include "kv/collection/stream_layout.h"
 
-#define SWEEP 4u       /* elements of the index that each change looks at */
-#define CUT_NOW 64u    /* members that are cut out of the index at once */
-#define INDEX_NOW 512u /* members that are indexed anew at once if most of the index is stale */
+#define SWEEP 4u       /* index entries that each write checks for staleness */
+#define CUT_NOW 64u    /* a range of up to this many members leaves the index at once */
+#define INDEX_NOW 512u /* a set up to this size rebuilds its index if most of it is stale */
 
-/* Each function that finds, changes or passes an element counts that as a step (kv/base/memory.h). */
+/* Counts a step of work (kv/base/memory.h) for an element that is found, changed or visited. */
 static void step(const struct collection *collection, size_t size)
 {
     memory_step_bytes(&collection->elements.pages->memory, size);
@@ -23,7 +23,7 @@ static void step(const struct collection *collection, size_t size)
 
 /* -- Elements ---------------------------------------------------------------------------------- */
 
-/* Scores as whole numbers in the same order. */
+/* Maps a score to an unsigned integer that sorts the same way. */
 static uint64_t key_of_score(double score)
 {
     uint64_t bits;
@@ -48,7 +48,7 @@ static struct tree_point point_of(const struct collection *collection, const str
     return (struct tree_point){ key, bound->name, bound->is_after };
 }
 
-/* An element as strings. */
+/* An element as the one or two strings that a tree stores; a score becomes 8 bytes. */
 struct strings {
     struct kv_argument list[2];
     uint8_t score[8];
@@ -104,12 +104,12 @@ void element_encode(enum kv_type type, const struct element *element, uint8_t *b
 
 /* -- Packed elements --------------------------------------------------------------------------- */
 
-/* Bytes of the packed elements. */
+/* A range of bytes within a packed collection. */
 struct span {
     uint32_t from, to;
 };
 
-/* Where the element of this name is; at the end, and empty, if there is none. */
+/* The bytes of the element with this name; an empty span at the end if there is none. */
 static struct span packed_find(const struct collection *collection, const struct kv_argument *name,
                                struct element *element)
 {
@@ -124,7 +124,7 @@ static struct span packed_find(const struct collection *collection, const struct
     return span;
 }
 
-/* Where `count` elements from `place` on are. */
+/* The bytes of `count` elements, starting at `rank`. */
 static struct span packed_at(const struct collection *collection, uint32_t place, uint32_t count)
 {
     struct span span = { 0, 0 };
@@ -162,8 +162,9 @@ struct collection_sums collection_sums(const struct collection_value *value)
     return (struct collection_sums){ root.elements.count, root.elements.bytes };
 }
 
-/* Pages add less than a seventh to their strings: heads, rounding, ids and parents. A long string has
- * a page of its own, which adds up to half of a short one. */
+/* For the memory estimate: pages add less than a seventh to the size of their strings (headers,
+ * rounding, ids and parents). A long string has a page of its own, which adds this many bytes, and
+ * at most half of the string's size. */
 #define LONG_STRING_BYTES 112u
 
 uint64_t collection_memory(const struct pages *pages, const struct collection_value *value)
@@ -312,7 +313,8 @@ static void packed_replace(struct collection *collection, const struct span *spa
 
 static const struct packed_element nothing = { .size = 0 };
 
-/* Puts an element in the place of those in `span`. Returns false if that would be too much. */
+/* Replaces the elements in `span` by `element`. Returns false if the collection would exceed
+ * COLLECTION_PACKED_MAX. */
 static bool packed_put(struct collection *collection, const struct span *span,
                        const struct element *element)
 {
@@ -361,7 +363,7 @@ static bool is_stale(const struct collection *collection, const struct element *
     return has_stale(collection) && !find_member(collection, element, &spot);
 }
 
-/* The tree that finds names. */
+/* The tree for look-ups by name: a sorted set's index, otherwise the element tree. */
 static const struct tree *by_name(const struct collection *collection)
 {
     return collection->type == KV_TYPE_ZSET ? &collection->index : &collection->elements;
@@ -375,7 +377,8 @@ static void remove_member(struct collection *collection, const struct element *m
     tree_replace_at(&collection->elements, &spot, true, NULL);
 }
 
-/* Pages move with each change, and a borrowed name with them: it is read from the copy. */
+/* Adds a member to a large sorted set, or changes its score. Each change moves pages, and a
+ * borrowed name with them: so the name is read from our own copy, `added`. */
 static void put_member(struct collection *collection, const struct lookup *lookup,
                        const struct strings *strings)
 {
@@ -399,7 +402,7 @@ static void put_member(struct collection *collection, const struct lookup *looku
     tree_replace_at(&collection->elements, &spot, false, &added);
 }
 
-/* Of two elements with the same name. */
+/* Whether two elements with the same name also have the same value or score. */
 static bool is_same(enum kv_type type, const struct element *a, const struct element *b)
 {
     if (type == KV_TYPE_ZSET)
@@ -416,7 +419,7 @@ static void put_at(struct collection *collection, uint32_t place, uint32_t remov
     tree_replace(&collection->elements, place, removed, &added);
 }
 
-/* What is already there changes no page. */
+/* Inserts or replaces an element of a large collection. If it is unchanged, no page is written. */
 static void put_large(struct collection *collection, const struct lookup *lookup,
                       const struct element *element)
 {
@@ -508,7 +511,7 @@ void collection_sweep(struct collection *set, uint32_t count)
     }
 }
 
-/* A sweep looks at all of the index: so it is not begun for less than a ninth. */
+/* A sweep reads the whole index, so it is worthwhile only once more than a ninth is stale. */
 bool collection_is_wasteful(const struct collection_value *value)
 {
     const struct root root = root_of(value);
@@ -526,7 +529,8 @@ static void sweep_index(struct collection *set)
     collection_sweep(set, SWEEP);
 }
 
-/* After each change. */
+/* Runs after each write: packs a tree that has become small, or sweeps a few stale index
+ * entries. */
 static void finish(struct collection *collection)
 {
     if (!collection->is_large)
@@ -609,7 +613,7 @@ bool collection_remove(struct collection *collection, const struct kv_argument *
     return is_there;
 }
 
-/* -- By place ---------------------------------------------------------------------------------- */
+/* -- By rank ----------------------------------------------------------------------------------- */
 
 void collection_at(const struct collection *collection, uint32_t place, struct element *element)
 {
@@ -620,7 +624,7 @@ void collection_at(const struct collection *collection, uint32_t place, struct e
     step(collection, element->name.size);
 }
 
-/* Removes members that are about to be cut out from the index. */
+/* Removes a range of ranks from a sorted set's index, before it is removed from the set itself. */
 static void cut_from_index(struct collection *collection, uint32_t from, uint32_t count)
 {
     for (uint32_t i = 0; i < count; i++) {
@@ -634,7 +638,7 @@ static void cut_from_index(struct collection *collection, uint32_t from, uint32_
 
 void collection_cut(struct collection *collection, uint32_t from, uint32_t count)
 {
-    step(collection, 8 * PAGE_SIZE_MAX); /* pages are hashed anew */
+    step(collection, 8 * PAGE_SIZE_MAX); /* the digests of up to 8 pages are recomputed */
     if (!collection->is_large) {
         struct span span = packed_at(collection, from, count);
         packed_replace(collection, &span, &nothing);
@@ -773,7 +777,7 @@ uint32_t collection_scan(const struct collection *collection, uint32_t cursor, u
 
 /* -- Loading ----------------------------------------------------------------------------------- */
 
-/* Reads a string in packed form. Returns its encoded size, or 0 if it is not whole. */
+/* Reads a string in packed form. Returns its encoded size, or 0 if it is truncated or malformed. */
 static uint32_t decode_string(const uint8_t *bytes, size_t size, struct kv_argument *string)
 {
     if (size == 0 || bytes[0] > STRING_MARK_LONG || (bytes[0] == STRING_MARK_LONG && size < 5))

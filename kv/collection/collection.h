@@ -1,8 +1,8 @@
 /* Collections: what hashes, sets, sorted sets, lists and streams hold their elements in.
  *
  * A small one is packed: its elements stand one after the other in the value of its item. A larger
- * one is a tree of pages (kv/collection/tree.h), and the value of its item is the root. Nobody but this file
- * need know which, except for those who save and load, since it is part of the state:
+ * one is a tree of pages (kv/collection/tree.h), and the value of its item is the root. Nobody but
+ * this file need know which, except for those who save and load, since it is part of the state:
  *
  *     more than COLLECTION_PACKED_MAX bytes of elements     it becomes a tree
  *     less than COLLECTION_PACKED_MIN bytes                 it is packed again
@@ -17,7 +17,7 @@
  * A missing key is an empty value: a packed one of 0 bytes. The store has no empty collections, so
  * the caller deletes the key when collection_count() is 0.
  *
- * Elements have places, from 0 on, and all but lists find them by name too:
+ * Elements have ranks, from 0 on, and all but lists find them by name too:
  *
  *     list         in the order of the caller
  *     set, hash    packed: in the order in which they were added; else by a keyed hash of the name
@@ -27,14 +27,14 @@
  * So the n-th element is the same on every node. How a tree is cut into pages may differ between
  * nodes, and shows in nothing here but memory.
  *
- * Costs: all that names one element or one place is O(log n), and so is collection_cut(), however
+ * Costs: all that names one element or one rank is O(log n), and so is collection_cut(), however
  * many elements go. Nothing here can fail: memory comes from the store's allocator. */
 #pragma once
 
 #include "kv/collection/tree.h"
 #include "kv/op/op.h"
 
-/* Part of what the log means: never change them. */
+/* Replaying the log depends on these thresholds: never change them. */
 #define COLLECTION_PACKED_MAX 704u
 #define COLLECTION_PACKED_MIN 352u
 
@@ -46,21 +46,21 @@ struct element {
 
 /* -- The value of an item ---------------------------------------------------------------------- */
 
-/* What an item has of a collection. If `is_large`, `bytes` is a root, of at most
- * COLLECTION_ROOT_MAX bytes: it means something with these pages only, and is not to be hashed or
- * saved as it stands. The type and `is_large` are to be kept beside the bytes.
+/* The value of a key that holds a collection. If `is_large`, `bytes` is the root of a tree, of at
+ * most COLLECTION_ROOT_MAX bytes: it has page ids of this process, so it must not be hashed or
+ * saved as it is. The caller stores the type and `is_large` beside the bytes.
  *
- * Who has a copy of a root must hold it, so that its pages stay. A root that was held keeps the
+ * Roots are reference-counted, and pages are copied on write. So a root that is held keeps the
  * collection as it was at that moment, whatever is written afterwards:
  *
- *     the item                holds it from collection_value() on
- *     COPY, a save, a draft   collection_hold() for one more copy
- *     DEL, overwriting        collection_drop() for the copy that goes
- *     RENAME                  nothing: the new item takes it over
- *     a change                nothing: opening, changing and writing back takes over the old hold
+ *     the item                    holds it from collection_value() on
+ *     COPY, a save, an overlay    collection_hold() for one more reference
+ *     DEL, overwriting            collection_drop() for the reference that goes
+ *     RENAME                      nothing: the new item takes the reference over
+ *     a write                     nothing: open, change and write back keeps the reference
  *
- * Both take O(1) and do nothing for packed ones. The pages of a dropped root wait until
- * pages_give_back() frees them in slices. */
+ * Both functions take O(1) and do nothing for packed collections. The pages of a dropped root are
+ * freed later, in slices, by pages_give_back(). */
 struct collection_value {
     enum kv_type type;
     bool is_large;
@@ -76,14 +76,14 @@ void collection_drop(struct pages *pages, const struct collection_value *value);
  * list on their order. The value of a packed one is hashed as its bytes, like a string. */
 uint64_t collection_hash(const struct pages *pages, const struct collection_value *value);
 
-/* How many elements a large value has, and their size in packed form; 0 of a packed one. */
+/* The element count of a large collection, and its size in packed form; both 0 for a packed one. */
 struct collection_sums {
     uint32_t count;
     uint64_t bytes;
 };
 struct collection_sums collection_sums(const struct collection_value *value);
-/* The memory that the pages of a large value take at most once it has been loaded from a snapshot; 0
- * of a packed one. O(1). */
+/* An upper bound on the memory that a large collection's pages take after loading from a snapshot;
+ * 0 for a packed one. O(1). */
 uint64_t collection_memory(const struct pages *pages, const struct collection_value *value);
 
 /* -- Opening ----------------------------------------------------------------------------------- */
@@ -91,29 +91,30 @@ uint64_t collection_memory(const struct pages *pages, const struct collection_va
 struct collection {
     enum kv_type type;
     bool is_large;
-    struct tree elements;  /* if large */
-    struct tree index;     /* of a large sorted set (collection.c) */
-    uint32_t swept;        /* of its index */
-    uint32_t packed_size;  /* if packed */
-    const uint8_t *packed; /* the value that was opened; `room` once something has changed */
+    struct tree elements;  /* the elements, if `is_large` */
+    struct tree index;     /* large sorted sets only: members by name (collection.c) */
+    uint32_t swept;        /* the rank in `index` at which the sweep goes on */
+    uint32_t packed_size;  /* bytes at `packed`, unless `is_large` */
+    const uint8_t *packed; /* the value that was opened; `buffer` after the first write */
     uint8_t room[COLLECTION_PACKED_MAX];
 };
 
 /* `value->bytes` is borrowed until the first change, and at most until the item moves. */
 void collection_open(struct collection *collection, struct pages *pages,
                      const struct collection_value *value);
-/* The value for the item. Its bytes are in `collection`. */
+/* The value to store under the key. Its bytes point into `collection`. */
 struct collection_value collection_value(struct collection *collection);
 
 uint32_t collection_count(const struct collection *collection); /* packed: O(bytes) */
-/* The size of elements in packed form: of all, in O(1), or of those before a place. */
+/* The size in packed form of all elements, in O(1), or of those before a rank. */
 uint64_t collection_bytes(const struct collection *collection);
 uint64_t collection_bytes_before(const struct collection *collection, uint32_t place);
-/* No element is longer than this in packed form. Nodes may differ in how much too high it is. O(1). */
+/* An upper bound on the packed size of any element, in O(1). It may differ between nodes. */
 uint32_t collection_longest(const struct collection *collection);
-/* For kv_op_cost(): how much more memory one change may take if others hold the pages too. O(1). */
+/* For kv_op_cost(): the most memory that one write may take for copies of shared pages. O(1). */
 uint32_t collection_copied_max(const struct collection *collection);
-/* The memory that an element takes besides its packed size. In a sorted set it takes both twice. */
+/* The memory overhead of an element, on top of its packed size. A sorted set needs both twice,
+ * because of its index. */
 #define COLLECTION_ELEMENT_BYTES 32u
 
 /* What the functions below return is borrowed until the next change of any collection with the same
@@ -126,29 +127,31 @@ bool collection_get(const struct collection *collection, const struct kv_argumen
 /* Adds the element, or replaces the one of that name. Returns whether it is new. A list gets it at
  * its end, whatever its name. */
 bool collection_put(struct collection *collection, const struct element *element);
-/* Both with one search, for who decides by the old element. In between, the collection may get
- * other holders, but no page may change. */
+/* collection_get() and collection_put() with a single search, for callers that decide by the old
+ * element (HSETNX, ZADD GT). Between the two calls the collection may gain references, but no page
+ * may change. */
 struct lookup {
     bool is_there;
-    struct element old;    /* if it is there */
-    uint32_t from, to;     /* if packed: its bytes */
-    struct tree_spot spot; /* else: of its name; in a sorted set's index */
-    const uint8_t *found;  /* what is there; or NULL */
+    struct element old;    /* the existing element, if `is_there` */
+    uint32_t from, to;     /* packed: the byte range of the element */
+    struct tree_spot spot; /* large: its position in the tree that is ordered by name */
+    const uint8_t *found;  /* large: the encoded element, possibly stale; or NULL */
 };
 bool collection_look_up(const struct collection *collection, const struct kv_argument *name,
                         struct lookup *lookup);
 void collection_put_there(struct collection *collection, const struct lookup *lookup,
                           const struct element *element);
-/* Returns whether it was there. */
+/* Removes the element with this name. Returns whether it existed. */
 bool collection_remove(struct collection *collection, const struct kv_argument *name);
 
-/* -- By place ---------------------------------------------------------------------------------- */
+/* -- By rank ----------------------------------------------------------------------------------- */
 
 /* `place` must be below the count. */
 void collection_at(const struct collection *collection, uint32_t place, struct element *element);
 /* Removes `count` elements from `from` on. They must exist. */
 void collection_cut(struct collection *collection, uint32_t from, uint32_t count);
-/* Lists only: puts an element before the one at `place`, or at the end; replaces the one there. */
+/* Lists only: collection_insert() adds an element before the one at `rank`, or at the end if `rank`
+ * is the count; collection_set() replaces the one at `rank`. */
 void collection_insert(struct collection *collection, uint32_t place,
                        const struct kv_argument *element);
 void collection_set(struct collection *collection, uint32_t place,
@@ -156,38 +159,40 @@ void collection_set(struct collection *collection, uint32_t place,
 
 /* -- In order: sorted sets and streams --------------------------------------------------------- */
 
-/* A point in the order of a sorted set: before all elements of a score, or before one name among
- * them; or behind, if `is_after`. In a stream, before or behind this name. */
+/* A bound of a range. In a sorted set: just before all elements with this score or, with a name,
+ * just before that member; just after them if `is_after`. In a stream: before or after this
+ * name. */
 struct bound {
     double score;
-    const struct kv_argument *name; /* or NULL */
+    const struct kv_argument *name; /* NULL: the score alone is the bound */
     bool is_after;
 };
 /* The number of elements before the bound. So it is the rank of a member, if that is there; and the
  * elements from score a to b are those from { a, NULL, false } up to { b, NULL, true }. */
 uint32_t collection_before(const struct collection *collection, const struct bound *bound);
 
-/* Members that were cut out of a sorted set with many others stay in its index for a while. Each
- * change removes a few, and collection_sweep() those among the next `count`: that changes the root,
- * and no element. collection_is_wasteful(): it is worth it. O(1). */
+/* After a large range has been removed from a sorted set, its members stay in the by-name index for
+ * a while. Each write removes a few; collection_sweep() checks the next `count` index entries,
+ * which changes the root but no element. collection_is_wasteful(): whether enough are stale to be
+ * worth a sweep. O(1). */
 bool collection_is_wasteful(const struct collection_value *value);
 void collection_sweep(struct collection *set, uint32_t count);
 
 /* -- Walking ----------------------------------------------------------------------------------- */
 
-/* Tells elements one after the other, in either direction:
+/* An iterator over a range of ranks, in either direction:
  *
- *     collection_walk(&walk, &list, 10, 5, false);      places 10 to 14; backwards 14 to 10
+ *     collection_walk(&walk, &list, 10, 5, false);      ranks 10 to 14; backwards 14 to 10
  *     while (collection_next(&walk, &element))
  *
  * The collection must not change meanwhile. To go on in a later turn, hold its value, open that
- * again and walk from the place that was reached. */
+ * again and walk from the rank that was reached. */
 struct walk {
     const struct collection *collection;
     const struct tree *tree;
-    uint32_t place, left; /* the next one, and how many are still to come */
+    uint32_t place, left; /* the next element, and how many are still to come */
     bool is_backwards;
-    /* Elements that stand together: their first place, and where each begins. */
+    /* The current leaf: its bytes, the rank of its first element, and the offset of each. */
     const uint8_t *bytes;
     uint32_t first, count;
     uint16_t offsets[PAGE_SIZE_MAX];
@@ -203,7 +208,8 @@ bool collection_next(struct walk *walk, struct element *element);
 typedef void collection_visit(void *context, const struct element *element);
 uint32_t collection_scan(const struct collection *collection, uint32_t cursor, uint32_t count,
                          collection_visit *visit, void *context);
-/* Visits all, in the order of the hash where that costs no more: others find names faster so. */
+/* Visits all elements, in the order of their names' hashes where that costs nothing extra: look-ups
+ * of these names in another collection are then faster. */
 void collection_each(const struct collection *collection, collection_visit *visit, void *context);
 
 /* -- Saving and loading ------------------------------------------------------------------------ */
@@ -219,7 +225,7 @@ void collection_each(const struct collection *collection, collection_visit *visi
  * bytes. kv/collection/builder.h loads a large one. */
 uint32_t element_size(enum kv_type type, const struct element *element);
 void element_encode(enum kv_type type, const struct element *element, uint8_t *bytes);
-/* Returns the element's size, or 0 if `bytes` do not begin with a whole and possible one. */
+/* Decodes one packed element. Returns its size, or 0 if it is truncated or invalid. */
 uint32_t element_decode(enum kv_type type, const uint8_t *bytes, size_t size,
                         struct element *element);
 

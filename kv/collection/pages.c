@@ -5,15 +5,15 @@
 
 #include "kv/base/bytes.h"
 
-#define MARKED_SIZE 5u /* a mark and 4 bytes */
+#define MARKED_SIZE 5u /* a tag byte and 4 bytes */
 
-#define NO_PAGE UINT32_MAX /* holders of an id without a page */
+#define NO_PAGE UINT32_MAX /* the reference count of an unused id */
 
 /* The content of a PAGE_OF_STRING. */
 struct long_string {
     uint32_t size;
     uint64_t hash;
-    uint8_t bytes[]; /* or a pointer to them */
+    uint8_t bytes[]; /* the string; if it is too long for a page, a pointer to it */
 } __attribute__((packed, aligned(4)));
 #define LONG_STRING_HERE_MAX (PAGE_SIZE_MAX - sizeof(struct long_string))
 
@@ -62,8 +62,9 @@ static void give_id_back(struct pages *pages, uint32_t id)
 
 /* -- Life -------------------------------------------------------------------------------------- */
 
-/* Leaves grow by a few bytes at a time. With steps, most of them stay in their block: to leave it
- * costs two copies, since another page takes the hole. */
+/* The slab block for a page with this much content. Leaves grow by a few bytes at a time, so sizes
+ * are rounded up to keep most of them in their block: a move costs two copies, since another page
+ * fills the hole. */
 static uint32_t block_size(uint32_t size)
 {
     uint32_t block = (uint32_t)sizeof(struct page) + size;
@@ -105,7 +106,7 @@ struct page *page_change(struct pages *pages, uint32_t id, const struct page_par
     const uint32_t old = page_place(pages, id)->handle, rest = page->size - part->to;
     const uint32_t size = part->from + part->size + rest;
 
-    if (size == page->size) { /* nothing else moves */
+    if (size == page->size) { /* same size: overwrite in place */
         memcpy(page->content + part->from, part->bytes, part->size);
         return page;
     }
@@ -151,7 +152,7 @@ void pages_init(struct pages *pages, const struct kv_allocator *allocator, const
         .size_max = PAGE_SIZE_MAX,
         .hash = hash_key_derive(hash_key, 4),
     };
-    /* 5 modulo 8: these have the most different powers. */
+    /* A factor of 5 modulo 8 has the longest cycle of powers modulo 2^64. */
     pages->factor = (hash_key_derive(hash_key, 5).k0 & ~UINT64_C(7)) | 5;
     slab_init(&pages->slab);
     array_init(&pages->chunks, sizeof(struct page_chunk));
@@ -159,7 +160,7 @@ void pages_init(struct pages *pages, const struct kv_allocator *allocator, const
 
 uint32_t pages_release(struct pages *pages, uint32_t blocks)
 {
-    pages->dropped = 0; /* or pages_give_back() would look for those that are gone */
+    pages->dropped = 0; /* otherwise pages_give_back() would visit freed pages */
     while (pages->chunks.count > 0 && blocks > 0) {
         const struct page_chunk *last = array_at(&pages->chunks, pages->chunks.count - 1);
         const uint32_t first = (pages->chunks.count - 1) * PAGE_CHUNK_IDS + 1;
@@ -178,7 +179,7 @@ uint32_t pages_release(struct pages *pages, uint32_t blocks)
     return slab_release(&pages->slab, &pages->memory, blocks);
 }
 
-/* -- Holders ----------------------------------------------------------------------------------- */
+/* -- References -------------------------------------------------------------------------------- */
 
 void page_hold(struct pages *pages, uint32_t id)
 {
@@ -213,7 +214,7 @@ void strings_drop(struct pages *pages, const uint8_t *bytes, uint32_t size)
     each_string(pages, bytes, size, page_drop);
 }
 
-/* Holds or drops every page that this one names. */
+/* Calls `each` for every page that this one refers to: its children, or its long strings. */
 static void each_inner(struct pages *pages, const struct page *page, visit *each)
 {
     if (page->has_strings)

@@ -3,9 +3,9 @@
 #include <assert.h>
 #include <string.h>
 
-#define AHEAD 8u             /* members that are under way from memory */
-#define STEP_ELEMENTS 64u    /* are merged in one step */
-#define COPY_ELEMENTS 65536u /* are copied at once */
+#define AHEAD 8u             /* how many members ahead to prefetch */
+#define STEP_ELEMENTS 64u    /* elements that are merged in one step of work */
+#define COPY_ELEMENTS 65536u /* elements that one memcpy() copies */
 
 /* -- Sorting ----------------------------------------------------------------------------------- */
 
@@ -38,7 +38,7 @@ static void merge(const struct tree *tree, struct keyed *elements, uint32_t half
         return;
     copy(tree, spare, elements, half);
     uint32_t left = 0, right = half;
-    while (left < half && right < count) { /* no branch that processors would guess wrongly */
+    while (left < half && right < count) { /* branch-free: the comparison is unpredictable */
         const struct keyed *next = &elements[right], *kept = &spare[left];
         bool is_right = next->key < kept->key;
         if (next->key == kept->key)
@@ -101,10 +101,11 @@ double score_join(enum kv_aggregate how, double a, double b)
     case KV_TAKE_SUM:
         break;
     }
-    return sum == sum ? sum : 0; /* of both infinities */
+    return sum == sum ? sum : 0; /* inf + -inf is 0, as in Redis */
 }
 
-/* Sorted members are far from each other in memory: gets a later one meanwhile. */
+/* The i-th member in packed form. Sorted members are scattered in memory, so a later one is
+ * prefetched. */
 static uint8_t *packed_at(const struct members *members, uint32_t i)
 {
     memory_step_bytes(&members->pages->memory, string_size(members->list[i].packed));
@@ -118,8 +119,8 @@ static uint32_t read(const struct members *members, uint32_t i, struct element *
     return element_decode(members->type, packed_at(members, i), members->room, member);
 }
 
-/* Of members that stand together and have the same name, keeps one, with the score of all; of a set,
- * the first. Returns the size of those that are left. */
+/* Merges adjacent members with the same name: in a sorted set their scores are aggregated, in a set
+ * the first is kept. Returns the packed size of those that are left. */
 static uint64_t join(struct members *members, enum kv_aggregate how)
 {
     struct element last = { .score = 0 }, next;
@@ -144,7 +145,8 @@ static uint64_t join(struct members *members, enum kv_aggregate how)
     return size;
 }
 
-/* Packed members stand as they came. */
+/* Builds a small, packed set. Members are inserted in their order of arrival, which such a set
+ * keeps. */
 static void put_each(struct members *members, struct collection *set)
 {
     struct element member;

@@ -30,7 +30,8 @@ uint32_t stream_take(const struct kv_argument *bytes, uint64_t *numbers, uint32_
     return at;
 }
 
-/* Fields and values; or values alone, whose names are shared. */
+/* Whether a stream entry's value is well-formed: field-value pairs, or only values if the field
+ * names are shared. */
 static bool has_fields(const struct kv_argument *value)
 {
     const bool are_shared = value->size > 2 && value->bytes[0] == STREAM_SHARED;
@@ -43,7 +44,8 @@ static bool has_fields(const struct kv_argument *value)
     return size > 0;
 }
 
-/* Whether these are as many numbers, and then nothing, or a name of a group or consumer. */
+/* Whether `bytes` are exactly `count` encoded numbers, followed, if `is_named`, by the name of a
+ * group or consumer. */
 static bool has_numbers(const struct kv_argument *bytes, uint32_t count, bool is_named)
 {
     uint64_t numbers[6];
@@ -55,8 +57,9 @@ static bool has_numbers(const struct kv_argument *bytes, uint32_t count, bool is
 bool stream_is_valid(const struct element *element)
 {
     static const struct {
-        uint8_t numbers, values; /* in the name, after the first byte; and in the value */
-        bool has_name, has_text; /* a name follows: there, or in the value */
+        uint8_t numbers,
+            values; /* how many numbers the name (after its first byte) and the value have */
+        bool has_name, has_text; /* whether text follows the numbers of the name, of the value */
     } parts[] = {
         [STREAM_HEAD] = { 0, 6, false, false },    [STREAM_GROUP] = { 0, 4, true, false },
         [STREAM_CONSUMER] = { 1, 3, true, false }, [STREAM_PENDING] = { 3, 3, false, false },

@@ -1,8 +1,8 @@
-/* Streams: what the elements of the collection mean that a stream is (kv/collection/collection.h). They are in
- * the order of the bytes of their names:
+/* Streams: how a stream is laid out in a collection (kv/collection/collection.h). Entries, consumer
+ * groups and pending entries are all its elements, sorted by the bytes of their names:
  *
  *     name                 value
- *     00                   what the stream knows beyond its entries (kv/types/stream.h); without
+ *     00                   the stream's metadata (kv/types/stream.h); without
  *                          this element, all of it is 0
  *     01 name              group: its number, last id (2 numbers), entries read + 1 (0: unknown)
  *     02 group name        consumer: its number; when it was seen, and when it got an entry + 1
@@ -14,12 +14,12 @@
  *                          element_encode() writes it; or f1, the number of the names in one byte,
  *                          and the values
  *
- * Groups and consumers have numbers, of which the stream never gives one twice. An id is two
- * numbers. A number is 0x10 plus the size of what follows: its bytes, the highest first, without
- * leading zeros. So the bytes have the order of the numbers, entries come last, and those that are
- * added fill pages whole. Times are in Unix ms.
+ * Groups and consumers have numbers, which the stream never reuses. An id is two numbers. A number
+ * is 0x10 plus the size of what follows: its bytes, the highest first, without leading zeros. So
+ * the bytes have the order of the numbers, entries come last, and those that are added fill pages
+ * whole. Times are in Unix ms.
  *
- * All that is asked of a stream is a count or a range of elements, in O(log n). */
+ * Every query on a stream is a count or a range of elements, in O(log n). */
 #pragma once
 
 #include <stdbool.h>
@@ -31,21 +31,22 @@ enum stream_part {
     STREAM_HEAD,
     STREAM_GROUP,
     STREAM_CONSUMER,
-    STREAM_PENDING, /* of a group */
-    STREAM_OWNED,   /* by a consumer */
+    STREAM_PENDING, /* an entry in a group's pending entries list (PEL) */
+    STREAM_OWNED,   /* an entry in a consumer's PEL */
     STREAM_CALLED,
     STREAM_NAMES,
     STREAM_ENTRY = 0x10,
 };
 
-#define STREAM_NUMBER_MAX 9u /* bytes */
-#define STREAM_SHARED 0xf1u  /* no string begins so */
+#define STREAM_NUMBER_MAX 9u /* the longest encoded number, in bytes */
+#define STREAM_SHARED 0xf1u  /* starts a value with shared field names; no packed string does */
 #define STREAM_SETS_MAX 16u
 
-/* Writes numbers, and returns their size. */
+/* Encodes `count` numbers so that they sort bytewise. Returns their size. */
 uint32_t stream_put(const uint64_t *numbers, uint32_t count, uint8_t *bytes);
-/* Reads as many numbers, and returns their size; 0 if there are not so many. */
+/* Decodes `count` numbers. Returns their size, or 0 if they are truncated or malformed. */
 uint32_t stream_take(const struct kv_argument *bytes, uint64_t *numbers, uint32_t count);
 
-/* Whether an element from a file can be one of a stream. It may still contradict others. */
+/* Whether an element from a snapshot is well-formed for a stream. It may still contradict other
+ * elements. */
 bool stream_is_valid(const struct element *element);

@@ -65,7 +65,8 @@ int tree_compare_names(const struct kv_argument *a, const struct kv_argument *b)
 
 /* -- Sums -------------------------------------------------------------------------------------- */
 
-/* The number by which all elements behind `branch` are multiplied in the digest. */
+/* In a list's digest, the factor by which all elements after `branch` are multiplied; 1 in other
+ * trees. */
 static uint64_t power_of(const struct tree *tree, const struct branch *branch)
 {
     return tree->order == BY_PLACE ? branch->key : 1;
@@ -121,10 +122,12 @@ static uint64_t first_key(const struct tree *tree, const struct page *page)
     return page->level == 0 ? key_of(tree, page->content) : branch_at(page, 0)->key;
 }
 
-/* Where elements of a page change. BY_PLACE, sums can be corrected at their ends only. */
+/* Where in a page elements change. A list's digest can be updated incrementally only at the
+ * ends. */
 enum side { AT_LEFT, INSIDE, AT_RIGHT };
 
-/* Puts `come` into the sums in the place of `gone`. The page itself has changed already. */
+/* Updates a subtree's sums: subtracts `gone` and adds `come`. The page itself has changed
+ * already. */
 static void exchange(const struct tree *tree, struct branch *sum, enum side side,
                      const struct branch *gone, const struct branch *come)
 {
@@ -149,7 +152,8 @@ static void exchange(const struct tree *tree, struct branch *sum, enum side side
     sum->page = page;
 }
 
-/* The sums of the element at `bytes`. Returns its size. */
+/* Computes the sums (count, bytes, key, digest) of the single element at `bytes`. Returns its
+ * size. */
 static uint32_t sum_of_element(const struct tree *tree, const uint8_t *bytes, struct branch *sum)
 {
     struct kv_argument strings[2];
@@ -189,7 +193,8 @@ static struct branch sum_of_page(const struct tree *tree, uint32_t id)
     return sum;
 }
 
-/* The same as exchange(), for a page of which `rest` has become a page of its own, if it has one. */
+/* Like exchange(), but the page may have split: if `rest` has a page, that is the right half, and
+ * gets its own sums. */
 static void sum_up(const struct tree *tree, struct branch *self, enum side side,
                    const struct branch *gone, const struct branch *come, struct branch *rest)
 {
@@ -213,7 +218,7 @@ static uint32_t size_max(const struct tree *tree, uint32_t level)
     return level == 0 ? tree->pages->size_max : (branches < 4 ? 4 : branches) * BRANCH_SIZE;
 }
 
-/* Elements one after the other, at most a page. */
+/* Encoded elements to insert, at most a page of them. */
 struct added {
     const uint8_t *bytes;
     uint32_t size;
@@ -222,11 +227,11 @@ struct added {
 
 struct change {
     const struct tree *tree;
-    const struct added *added; /* or NULL */
-    bool is_first, is_last;    /* they come before, or after, all other elements */
+    const struct added *added; /* NULL: the change only removes */
+    bool is_first, is_last;    /* the insert is at the very start, or end, of the tree */
 };
 
-/* Where a page with this content is cut in two. */
+/* The offset at which an overflowing page is split. */
 static uint32_t find_cut(const struct change *change, const uint8_t *content, uint32_t size,
                          uint32_t level)
 {
@@ -241,8 +246,8 @@ static uint32_t find_cut(const struct change *change, const uint8_t *content, ui
     return cut;
 }
 
-/* Replaces a part of a page's content. If the page overflows, returns the id of a new one that has
- * the second half; otherwise 0. */
+/* Replaces a part of a page's content. If the page overflows, it is split: returns the id of the
+ * new right half; otherwise 0. */
 static uint32_t rewrite(const struct change *change, uint32_t id, const struct page_part *part)
 {
     struct pages *pages = change->tree->pages;
@@ -266,7 +271,7 @@ static uint32_t rewrite(const struct change *change, uint32_t id, const struct p
     return rest;
 }
 
-/* Joins pages `i` and `i` + 1 below this one, if there are two and they fit one page. */
+/* Merges children `i` and `i` + 1 of page `id`, if both exist and fit into one page. */
 static bool join(const struct tree *tree, uint32_t id, uint32_t i)
 {
     struct pages *pages = tree->pages;
@@ -311,8 +316,9 @@ static enum side side_of(const struct branch *self, uint32_t from, uint32_t remo
     return from == 0 ? AT_LEFT : from + removed == self->count ? AT_RIGHT : INSIDE;
 }
 
-/* The part of a leaf that a change replaces, from `offset` on, and the sums of what goes and comes.
- * Drops the strings of what goes. */
+/* Prepares the replacement of `removed` elements at `offset` in a leaf: returns the bytes to
+ * replace, and computes the sums of the removed and the added elements. Drops the long strings of
+ * the removed ones. */
 static struct page_part take_part(const struct change *change, struct page *leaf, uint32_t offset,
                                   uint32_t removed, struct branch *gone, struct branch *come)
 {
@@ -357,7 +363,7 @@ static void replace_in_leaf(const struct change *change, struct branch *self, ui
         take_part(change, leaf, size_of_first(tree, leaf->content, from), removed, &gone, &come);
     rest->page = rewrite(change, self->page, &part);
     if (rest->page != 0 && (change->is_first || change->is_last)) {
-        /* One of the pages has what was added, and nothing else. */
+        /* A split at an end of the tree: one page has only the added elements. */
         const uint32_t first = self->page, last = rest->page;
         *rest = change->is_last ? come : *self;
         *self = change->is_last ? *self : come;
@@ -368,7 +374,7 @@ static void replace_in_leaf(const struct change *change, struct branch *self, ui
     sum_up(tree, self, side, &gone, &come, rest);
 }
 
-/* The same below `self`, at any level. */
+/* Replaces elements in the subtree `self`. `rest` becomes the right half if its top page splits. */
 static void replace(const struct change *change, struct branch *self, uint32_t from,
                     uint32_t removed, struct branch *rest)
 {
@@ -414,7 +420,7 @@ static void replace(const struct change *change, struct branch *self, uint32_t f
     sum_up(tree, self, side, &gone, &come, rest);
 }
 
-/* A page above the two halves of the root. */
+/* Makes a new root above the two halves of a root that has split. */
 static void add_level(struct tree *tree, const struct branch *halves)
 {
     uint8_t level = page_at(tree->pages, halves[0].page)->level;
@@ -424,7 +430,8 @@ static void add_level(struct tree *tree, const struct branch *halves)
     tree->root = sum_of_page(tree, id);
 }
 
-/* While the root has a single page below it, that becomes the root. Others may hold it too. */
+/* While the root has a single child, that child becomes the root. The old root may be shared with
+ * other trees. */
 static void remove_levels(struct tree *tree)
 {
     const struct page *page = page_at(tree->pages, tree->root.page);
@@ -464,9 +471,9 @@ static void change_tree(struct tree *tree, uint32_t from, uint32_t removed,
         remove_levels(tree);
 }
 
-/* Most changes leave the shape of the tree as it is: they replace an element in a leaf, and correct
- * the sums on the way to it. Returns false, and changes no element, if the leaf would overflow or
- * become small. `side`: where the spot is in the leaf; BY_PLACE, in the whole tree. */
+/* The fast path, without split or merge: replaces an element in a leaf, and updates the sums on the
+ * path to it. Returns false, and changes no element, if the leaf would overflow or fall below a
+ * quarter. `side`: where the position is in the leaf; for lists, in the whole tree. */
 static bool change_leaf(struct tree *tree, const struct tree_spot *spot, enum side side,
                         bool removes, const struct added *added)
 {
@@ -502,7 +509,7 @@ static bool change_leaf(struct tree *tree, const struct tree_spot *spot, enum si
     return true;
 }
 
-/* The spot of the first or the last element, or that behind the last one. */
+/* The position of the first or the last element; with `is_behind`, the one after the last. */
 static struct tree_spot end_of(const struct tree *tree, enum side side, bool is_behind)
 {
     const struct page *page = page_at(tree->pages, tree->root.page);
@@ -574,7 +581,7 @@ static uint64_t key_of_strings(const struct tree *tree, const struct kv_argument
                                    : tree_name_key(tree, &strings[0]);
 }
 
-/* Whether an element with this key and name comes after the last one of the tail. */
+/* Whether an element with this key and name sorts after the last one that was appended. */
 static bool is_next(const struct tree *tree, const struct tree_tail *tail, uint64_t key,
                     const struct kv_argument *name)
 {
@@ -615,7 +622,8 @@ bool tree_append(struct tree *tree, struct tree_tail *tail, const struct kv_argu
 
 /* -- Finding ----------------------------------------------------------------------------------- */
 
-/* Counts from the nearer end of each page: queues and streams are read at both. */
+/* Finds a leaf by rank. Counts from the nearer end of each page, since queues and streams are read
+ * at both ends. */
 struct tree_leaf tree_leaf(const struct tree *tree, uint32_t place)
 {
     assert(place < tree->root.count);
@@ -658,7 +666,7 @@ uint32_t tree_offsets(const struct tree *tree, const uint8_t *bytes, uint32_t si
     return count;
 }
 
-/* The order of an element and a point: 0 if the point is just before this element. */
+/* Compares an element with a search point, like memcmp(): 0 if the point is just before it. */
 static int compare(const struct tree *tree, const uint8_t *element, const struct tree_point *point)
 {
     const uint64_t key = key_of(tree, element);
@@ -675,8 +683,8 @@ static int compare(const struct tree *tree, const uint8_t *element, const struct
     return point->is_after ? -1 : point->name == NULL;
 }
 
-/* Whether a point is in or behind a branch. Its first element is only read if the key does not
- * decide. */
+/* Whether a search point is at or after the first element of a subtree. That element is read only
+ * if the keys are equal. */
 static bool has_reached(const struct tree *tree, const struct branch *branch,
                         const struct tree_point *point)
 {
@@ -696,7 +704,8 @@ static const uint8_t *set_spot(struct tree_spot *spot, uint32_t passed, uint32_t
     return found;
 }
 
-/* Comparing scores costs less than stepping over an element, so there is no gain in halving. */
+/* Searches a leaf by score, linearly: comparing a score costs less than skipping an element, so
+ * binary search would gain nothing. */
 static const uint8_t *find_score(const struct tree *tree, const uint8_t *bytes, uint32_t size,
                                  const struct tree_point *point, struct tree_spot *spot)
 {
@@ -713,13 +722,14 @@ static const uint8_t *find_score(const struct tree *tree, const uint8_t *bytes, 
     return set_spot(spot, passed, at, NULL);
 }
 
-/* Names mostly differ at their ends. */
+/* The last bytes of a name, for a quick test of equality: names mostly differ at their ends. */
 static uint64_t end_of_name(const uint8_t *bytes, uint32_t size)
 {
     return size >= 8 ? bytes_load(bytes + size - 8, 8) : bytes[size - 1];
 }
 
-/* A name that is there is found without the hashes of others. */
+/* Looks for an equal name first, which needs no hashing. Only if there is none does it search by
+ * key for the position to insert at. */
 const uint8_t *tree_find_in(const struct tree *tree, const uint8_t *bytes, uint32_t size,
                             const struct tree_point *point, struct tree_spot *spot)
 {
@@ -763,7 +773,8 @@ static const struct page *fetch(const struct pages *pages, uint32_t id)
     return page;
 }
 
-/* The last branch of a page that a point has reached; or the first. */
+/* Binary search for the child that covers a search point: the last that begins at or before it, or
+ * else the first. */
 static uint32_t find_branch(const struct tree *tree, const struct page *page,
                             const struct tree_point *point)
 {

@@ -1,7 +1,8 @@
-/* The tree under a large collection (kv/collection/collection.h): a B+ tree of pages (kv/collection/pages.h) that counts.
+/* The tree under a large collection (kv/collection/collection.h): a B+ tree of pages
+ * (kv/collection/pages.h) with element counts.
  *
- * Elements have places, from 0 on. Trees with an order also find the spot of a name. An element is one
- * or two strings: its name, and a value.
+ * Elements have ranks, from 0 on. Trees with an order also find the position of a name. An element
+ * is one or two strings: its name, and a value.
  *
  *     BY_PLACE   as the caller puts them
  *     BY_NAME    by the hash of the name, then by its bytes
@@ -18,9 +19,9 @@
  *              pages: a sum of hashes; BY_PLACE, that of the i-th times the i-th power of a secret
  *              odd number. There `key` is the power that the next element would have
  *
- * A page that overflows is cut in two halves, but for what is added at either end of the tree: it
- * gets a page of its own, so that queues, logs and loading fill pages whole. A page that falls
- * below a quarter is joined with a neighbour if both fit one page. */
+ * A page that overflows is split in two halves, except for what is added at either end of the
+ * tree: it gets a page of its own, so that queues, logs and loading fill pages whole. A page
+ * that falls below a quarter is merged with a neighbour if both fit one page. */
 #pragma once
 
 #include "kv/collection/pages.h"
@@ -30,43 +31,45 @@ enum tree_order { BY_PLACE, BY_NAME, BY_SCORE, BY_BYTES };
 struct tree {
     struct pages *pages;
     enum tree_order order;
-    uint32_t strings;   /* of an element: 1 or 2 */
-    bool has_no_digest; /* it is 0, which saves hashing */
-    struct branch root; /* held by whoever has the tree */
-    uint32_t longest; /* packed size of any element that was written for it; no part of the state */
+    uint32_t strings;   /* strings in an element: 1 or 2 */
+    bool has_no_digest; /* the digest stays 0, which saves hashing */
+    struct branch root; /* the tree owns one reference to this page */
+    uint32_t longest;   /* the largest packed element ever written; may differ between nodes */
 };
 
-/* Each level takes several times as many changes as the one below: this many are never reached. */
+/* Never reached: each further level takes several times as many writes as the one before. */
 #define TREE_LEVELS_MAX 32
 
-/* The way to a place: good until the tree changes, whoever holds it meanwhile. */
+/* A position in a tree, as the path from the root. Valid until the tree changes, even if it gains
+ * references meanwhile. */
 struct tree_spot {
-    uint8_t steps[TREE_LEVELS_MAX]; /* by the level of a page: which of its branches */
+    uint8_t steps[TREE_LEVELS_MAX]; /* for each level: the index of the child that was taken */
     uint32_t passed, offset;        /* in the leaf: the elements before it, and their size */
 };
 
-/* Gives a tree that holds no page the root of no elements. */
+/* Initializes the root of an empty tree. Drops no page. */
 void tree_empty(struct tree *tree);
 
-/* An element for a page. It belongs to the tree that it is then put into. */
+/* An element, encoded for a leaf. The tree that it is inserted into takes over its long strings. */
 struct tree_element {
     uint8_t bytes[2 * STRING_IN_PAGE_MAX];
     uint32_t size;
-    bool has_strings; /* see struct page */
+    bool has_strings; /* some of its strings have pages of their own */
 };
-/* `strings` may point into any page, since nothing moves. */
+/* Encodes an element for insertion. `strings` may point into any page, since no page moves. */
 void tree_write(struct tree *tree, const struct kv_argument *strings, struct tree_element *element);
 
-/* Replaces `removed` elements from place `from` on by `element`, or by nothing if it is NULL. */
+/* Replaces `removed` elements from rank `from` on by `element`, or by nothing if it is NULL. */
 void tree_replace(struct tree *tree, uint32_t from, uint32_t removed,
                   const struct tree_element *element);
-/* The same for one element or none at a spot, which saves a second search. Not BY_PLACE. */
+/* Like tree_replace() for one element or none, at a position that a search has already found. Not
+ * for lists (BY_RANK). */
 void tree_replace_at(struct tree *tree, const struct tree_spot *spot, bool removes,
                      const struct tree_element *element);
 
-/* Gives the element at `found`, which tree_find() has returned, a value as long as it has now. Returns
- * false, and does nothing, if others may hold its page. For trees without order by value and without
- * digest: no sum changes. */
+/* Overwrites, in place, the value of an element that tree_find() has returned with one of the same
+ * length. Returns false, and does nothing, if its page may be shared. Only for trees that have no
+ * digest and are not ordered by value, since no sum is updated. */
 bool tree_set_value(struct tree *tree, const uint8_t *found, const struct kv_argument *value);
 
 /* To build a tree from elements that come in its order, append them to an empty one: whole pages at a
@@ -80,7 +83,7 @@ struct tree_tail {
     uint8_t bytes[PAGE_SIZE_MAX]; /* elements that are not in the tree yet */
     uint32_t size;
     bool has_strings;
-    /* The last element, once there is one: still in `bytes`, and its key. */
+    /* The element that was appended last, if any: its offset in `bytes`, and its key. */
     bool has_last;
     uint32_t last;
     uint64_t key;
@@ -93,33 +96,33 @@ void tree_append_rest(struct tree *tree, struct tree_tail *tail);
  * Without a name: before or after all with this key. */
 struct tree_point {
     uint64_t key;
-    const struct kv_argument *name; /* or NULL */
+    const struct kv_argument *name; /* NULL: the key alone decides */
     bool is_after;
 };
-/* The key of elements with this name; BY_NAME and BY_BYTES. */
+/* The sort key of elements with this name, in a tree that is BY_NAME or BY_BYTES. */
 uint64_t tree_name_key(const struct tree *tree, const struct kv_argument *name);
 /* The order of elements with the same key, like memcmp(). */
 int tree_compare_names(const struct kv_argument *a, const struct kv_argument *b);
-/* Finds the spot of a point. Returns where the next element is if it has the point's key and name,
- * otherwise NULL. */
+/* Searches for a point, and stores its position in `spot`. Returns the element with the point's key
+ * and name, or NULL if there is none. */
 const uint8_t *tree_find(const struct tree *tree, const struct tree_point *point,
                          struct tree_spot *spot);
-/* The same for elements that stand one after the other at `bytes`, in the tree's order. */
+/* Like tree_find(), within one leaf or a packed collection: sorted elements at `bytes`. */
 const uint8_t *tree_find_in(const struct tree *tree, const uint8_t *bytes, uint32_t size,
                             const struct tree_point *point, struct tree_spot *spot);
-/* The number of elements before a spot. */
+/* The rank of a position: the number of elements before it. */
 uint32_t tree_place(const struct tree *tree, const struct tree_spot *spot);
 
 /* The leaf with the element at `place`, which must exist. */
 struct tree_leaf {
     const uint8_t *bytes;
     uint32_t size;
-    uint32_t first;  /* the place of its first element */
-    uint64_t before; /* the packed size of all elements before that */
+    uint32_t first;  /* the rank of its first element */
+    uint64_t before; /* the packed size of all elements in earlier leaves */
 };
 struct tree_leaf tree_leaf(const struct tree *tree, uint32_t place);
 
-/* Where the element at `place` begins. */
+/* The encoded element at `rank`. */
 const uint8_t *tree_at(const struct tree *tree, uint32_t place);
 
 /* Where each of the elements in `bytes` begins: those of a leaf, or packed ones. Returns their

@@ -3,9 +3,9 @@
 
 #include "kv/overlay/state.h"
 
-/* The expiry of a key that does not exist: the draft's own store has it as a dead key. So that
- * store has every key that a call has named, and each key is looked up in the real store only
- * once. */
+/* The expiry of a tombstone: the overlay's own store has a missing key as one that expired long
+ * ago. So that store has every key that an op has named, and each key is looked up in the real
+ * store only once. */
 #define LONG_DEAD_MS 1
 
 /* -- Life -------------------------------------------------------------------------------------- */
@@ -76,7 +76,7 @@ void kv_overlay_begin(struct kv_overlay *overlay, const struct kv *kv, uint64_t 
     own->unix_ms = store->unix_ms;
     own->changes = store->changes;
     own->limits = store->limits;
-    own->work_before = own->work; /* its changes will be the first of their entry */
+    own->work_before = own->work; /* the overlay's writes will be the first of their log entry */
     own->element_size_max = store->element_size_max;
 }
 
@@ -101,10 +101,10 @@ struct kv_overlay_bytes kv_overlay_bytes(const struct kv_overlay *overlay)
     return bytes;
 }
 
-/* -- Calls ------------------------------------------------------------------------------------- */
+/* -- Ops --------------------------------------------------------------------------------------- */
 
-/* Adds the key to the draft's own store, unless it is there. If `is_new`, it is copied from the
- * real store; otherwise, or if it does not exist there, it is added as a dead key. */
+/* Adds the key to the overlay's own store, unless it is there. If `is_new`, it is copied from the
+ * real store; otherwise, or if it does not exist there, it is added as a tombstone. */
 static void note_key(struct overlay_part *part, const struct kv_argument *key, bool is_new)
 {
     struct place place = kv_find_place(part->own, key->bytes, key->size);
@@ -186,7 +186,8 @@ static void clear(struct kv_overlay *overlay, const struct kv_op *op,
     op_reply_plain(&ctx, KV_REPLY_OK);
 }
 
-/* Each keeps the own database of its number, and these are exchanged as those of any store. */
+/* SWAPDB on an overlay. The two parts change places, but each `own` pointer stays with its number:
+ * applying the op to the overlay's own store swaps the contents. */
 static void swap(struct kv_overlay *overlay, const struct kv_op *op,
                  const struct kv_listener *listener)
 {

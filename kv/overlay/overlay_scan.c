@@ -1,5 +1,5 @@
-/* Calls about all keys, on a draft. The answer is that of the store, without the keys that the
- * draft has removed and with those that it has added. The first part of a scan has all added keys:
+/* SCAN, DBSIZE and RANDOMKEY on an overlay. The reply is the store's, without the keys that the
+ * overlay has removed and with those that it has added. A SCAN returns all added keys at cursor 0:
  * a scan that began before they were added need not return them. */
 #include <assert.h>
 
@@ -8,7 +8,7 @@
 
 #define RANDOM_TRIES 64
 
-/* Calls `visit` for each live key in the draft's own store. */
+/* Calls `visit` for each live key in the overlay's own store. */
 static void each_own_key(const struct overlay_part *overlay, kv_visit *visit, void *context)
 {
     for (uint32_t slot = 0; slot < KV_SLOTS; slot++) {
@@ -22,7 +22,7 @@ static void each_own_key(const struct overlay_part *overlay, kv_visit *visit, vo
     }
 }
 
-/* Whether the draft has removed the key or changed its type, or the key has expired since the
+/* Whether the overlay has removed the key or changed its type, or the key has expired since the
  * store's last entry. */
 static bool is_removed(const struct overlay_part *overlay, const struct kv_op *op,
                        const struct kv_reply *key)
@@ -39,15 +39,16 @@ static bool is_removed(const struct overlay_part *overlay, const struct kv_op *o
 
 /* -- SCAN -------------------------------------------------------------------------------------- */
 
-/* An array starts with its length. So the keys that the store finds are collected first, without a
- * copy, and the new ones are counted. */
+/* The state of a SCAN that merges the store's keys with the overlay's. A reply array starts with
+ * its length, so the store's keys are collected first, without a copy, and the new ones are
+ * counted. */
 struct merge {
     const struct overlay_part *overlay;
     const struct kv_op *op;
     const struct kv_listener *listener;
     struct glob glob;
     bool has_pattern;
-    int pieces; /* of the store's answer so far */
+    int pieces; /* elements of the store's reply so far */
     uint32_t found_count;
     int64_t new_count;
     struct kv_argument found[SCAN_KEYS_MAX + SCAN_BUCKET_KEYS_MAX];
@@ -58,7 +59,8 @@ static void tell(const struct merge *merge, const struct kv_reply *piece)
     merge->listener->tell(merge->listener->context, piece);
 }
 
-/* The pieces are: an array, the cursor, an array, and the keys. Or a single error. */
+/* Receives the store's reply to SCAN, element by element: an array, the cursor, an array, and the
+ * keys. Or a single error. */
 static void on_piece(void *context, const struct kv_reply *piece)
 {
     struct merge *merge = (struct merge *)context;
@@ -114,7 +116,7 @@ static void tell_new(void *context, const uint8_t *key, size_t key_size,
         tell_key(merge, &argument);
 }
 
-/* Whether the draft has the same keys as the store. */
+/* Whether the overlay has the same keys as the store. */
 static bool is_untouched(const struct overlay_part *overlay)
 {
     struct kv_stats stats;
@@ -142,7 +144,7 @@ static void scan(const struct overlay_part *overlay, const struct kv_op *op,
     kv_ask(overlay->kv, op, overlay->own->store->clock_ms,
            &(struct kv_listener){ on_piece, &merge });
     if (merge.pieces == 1)
-        return; /* the only piece is an error */
+        return; /* the reply was an error */
     merge.glob = (struct glob){ pattern.bytes, pattern.size, FIND_STEPS_MAX };
     if (has_new)
         each_own_key(overlay, count_new, &merge);
@@ -154,7 +156,7 @@ static void scan(const struct overlay_part *overlay, const struct kv_op *op,
         each_own_key(overlay, tell_new, &merge);
 }
 
-/* -- KEYS and RANDOM --------------------------------------------------------------------------- */
+/* -- DBSIZE and RANDOMKEY ---------------------------------------------------------------------- */
 
 static void count(void *context, const uint8_t *key, size_t key_size, const struct kv_value *value)
 {
@@ -199,7 +201,8 @@ static void choose_own(void *context, const uint8_t *key, size_t key_size,
     choice->is_made = true;
 }
 
-/* Chooses a new key only if all keys that it finds in the store are removed. */
+/* RANDOMKEY. Chooses one of the overlay's own keys only if every key that it draws from the store
+ * has been removed. */
 static void choose_key(const struct overlay_part *overlay, const struct op_context *ctx)
 {
     struct choice choice = { .overlay = overlay, .ctx = ctx };

@@ -3,15 +3,16 @@
 #include <assert.h>
 #include <string.h>
 
-/* A block has some 300 changes: so many are passed to find one. With its head, it is smaller than
- * what allocators take from the system at once. Only a change with a long key has a larger one. */
+/* A block holds about 300 changes, which a look-up scans linearly. With its header, it stays below
+ * the size for which allocators ask the system directly. Only a change with a long key gets a
+ * larger block. */
 #define BLOCK_BYTES 16000u
 #define BLOCKS_MIN 64u
 
 struct change_block {
     struct kv_change_id last;
     uint32_t size, used, length;
-    uint8_t bytes[]; /* changes: each a head, then the key, padded to 8 bytes */
+    uint8_t bytes[]; /* for each change a struct head, then the key, padded to 8 bytes */
 };
 
 struct head {
@@ -156,7 +157,7 @@ bool changes_next(struct changes_walk *walk, struct change *change)
     return true;
 }
 
-/* The first block with a later change. */
+/* Binary search for the first block that has a change after this id. */
 static uint32_t find_block(const struct changes *changes, const struct kv_change_id *after)
 {
     uint32_t from = 0, to = changes->count;

@@ -7,8 +7,8 @@ struct hash_key digest_key(const uint8_t *hash_key)
     return hash_key_derive(hash_key, 3);
 }
 
-/* The three functions hash different numbers of words, so none of their results can pass for that
- * of another. */
+/* The digests of an item, a slot and the store hash different numbers of words, so one cannot be
+ * mistaken for another. */
 
 uint64_t digest_item(const struct hash_key *key, const struct digest_item *item)
 {
@@ -39,6 +39,6 @@ uint64_t digest_whole(const struct hash_key *key, const struct digest_whole *who
             words[count++] = whole->slots[i];
         }
     if (count == 4 && whole->unix_ms == 0)
-        count = 3; /* those that never told it have always had 3 */
+        count = 3; /* without a Unix time, the released digest has 3 words */
     return hash_words(key, words, count);
 }

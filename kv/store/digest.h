@@ -32,7 +32,7 @@ uint64_t digest_slot(const struct hash_key *key, uint32_t slot, uint64_t slot_di
 
 struct digest_whole {
     uint64_t slots[KV_ALL_DATABASES]; /* the sum over all slots of each database */
-    bool has_keys[KV_ALL_DATABASES];  /* of no meaning for the first */
+    bool has_keys[KV_ALL_DATABASES];  /* ignored for database 0, which always counts */
     uint64_t last_version, clock_ms;
     int64_t unix_ms;
 };

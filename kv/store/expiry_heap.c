@@ -5,8 +5,8 @@
 
 #define CHILDREN 4u
 
-/* Numbers are divided into pieces of 16 bits. Otherwise padding would make the entry 24 bytes
- * long. */
+/* A heap entry. Its numbers are stored as 16-bit words, since padding would otherwise make it 24
+ * bytes long. */
 struct entry {
     uint16_t expires_ms[4];
     uint16_t item[2];
@@ -15,8 +15,8 @@ struct entry {
 
 _Static_assert(sizeof(struct entry) == 14, "what kv/store/expiry_heap.h says an entry costs");
 
-/* An entry that is being compared. The whole hash is computed only if the other fields are
- * equal. */
+/* A heap entry, unpacked for comparison. The key's full hash is computed only if expiry and
+ * `hash_top` are equal. */
 struct rival {
     uint64_t expires_ms;
     uint32_t item;
@@ -70,7 +70,7 @@ static bool before(const struct items *items, const struct rival *a, const struc
     return key_before(items, a->item, b->item);
 }
 
-/* Finds the place of `rival` at or above `place`, which is free. */
+/* Sifts up from the hole at `index`. Returns the index at which `rival` belongs. */
 static uint32_t rise(struct expiry *expiry, struct items *items, uint32_t place,
                      const struct rival *rival)
 {
@@ -85,7 +85,7 @@ static uint32_t rise(struct expiry *expiry, struct items *items, uint32_t place,
     return place;
 }
 
-/* Finds the place of `rival` at or below `place`, which is free. */
+/* Sifts down from the hole at `index`. Returns the index at which `rival` belongs. */
 static uint32_t sink(struct expiry *expiry, struct items *items, uint32_t place,
                      const struct rival *rival)
 {
@@ -113,7 +113,7 @@ static uint32_t sink(struct expiry *expiry, struct items *items, uint32_t place,
     }
 }
 
-/* Inserts `rival` into the heap, in which `place` is free. */
+/* Fills the hole at `index` with `rival`, and restores the heap order. */
 static void fill(struct expiry *expiry, struct items *items, uint32_t place,
                  const struct rival *rival)
 {

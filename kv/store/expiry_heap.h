@@ -3,12 +3,12 @@
  * The heap is ordered by expiry, then by the hash of the key, then by its bytes. That is a total
  * order of the content, so keys expire in the same order on every node, whatever the order of their
  * writes. Each parent has four children, which gives half the levels of a binary heap. Levels are
- * what costs: each item that moves must store its new place, and is usually not in the cache.
+ * what costs: each item that moves must store its new heap index, and is usually not in the cache.
  *
- * An entry also stores the top 16 bits of the key's hash, since keys that were set together often
- * expire together. Without them, each comparison of such keys would read and hash both, and freeing
- * one of a million keys would take 6 µs instead of 3. An entry takes 14 bytes. With the 4 bytes for
- * its place in the item, an expiry costs 18. */
+ * An entry also stores the top 16 bits of the key's hash, since keys that were set together
+ * often expire together. Without them, each comparison of such keys would read and hash both,
+ * and freeing one of a million keys would take 6 µs instead of 3. An entry takes 14 bytes. With
+ * the 4 bytes for the heap index in the item, an expiry costs 18. */
 #pragma once
 
 #include <stdbool.h>
@@ -22,7 +22,7 @@ struct expiry {
 };
 
 void expiry_init(struct expiry *expiry); /* takes no memory */
-/* Like array_release(). */
+/* Frees the heap incrementally, like array_release(). */
 uint32_t expiry_release(struct expiry *expiry, struct memory *memory, uint32_t blocks);
 
 struct expiry_key {
@@ -31,11 +31,11 @@ struct expiry_key {
     uint64_t hash;       /* of the item's key */
 };
 
-/* All of these update the heap places that the items store. */
+/* These three also update the heap index that each item stores. */
 void expiry_add(struct expiry *expiry, struct items *items, const struct expiry_key *added);
 void expiry_remove(struct expiry *expiry, struct items *items, uint32_t place);
 void expiry_change(struct expiry *expiry, struct items *items, uint32_t place, uint64_t expires_ms);
-/* Stores the new handle of the item at `place`. */
+/* Call it when the item at this heap index has moved in its slab: stores its new handle. */
 void expiry_moved(struct expiry *expiry, uint32_t place, uint32_t item);
 
 uint64_t expiry_at(const struct expiry *expiry, uint32_t place);

@@ -3,7 +3,7 @@
 #include "kv/op/context.h"
 
 struct kv_frozen {
-    struct kv *own; /* a store with this one key, whose pages are those of the real store */
+    struct kv *own; /* a private store with only this key; it shares the real store's pages */
     uint32_t database, slot;
 };
 
@@ -45,7 +45,7 @@ void kv_frozen_free(struct kv_frozen *frozen)
         return;
     const struct kv_allocator allocator = frozen->own->store->memory.allocator;
     kv_empty_slot(kv_database_of(frozen->own, frozen->database),
-                  frozen->slot); /* drops the pages */
+                  frozen->slot); /* drops the reference to the collection */
     kv_free(frozen->own);
     allocator.release(allocator.context, frozen, sizeof *frozen);
 }

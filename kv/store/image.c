@@ -6,7 +6,7 @@
 #include "kv/store/chunk_hash.h"
 
 _Static_assert(KV_DATABASES == 1u << 4, "all that fits is a number");
-#define USER 15 /* a user, in the place of database and type */
+#define USER 15 /* in the byte for database and type: the item is an ACL user */
 
 bool kv_image_is_possible(const struct kv_image *image)
 {
@@ -36,7 +36,7 @@ bool kv_image_decode(const uint8_t *bytes, struct kv_image *image)
     return true;
 }
 
-/* The third byte of an item. */
+/* The values of byte 2 of an item's header: how its value is stored (image.h). */
 enum { FORM_WHOLE, FORM_HASHED_IN_PARTS, FORM_LARGE, FORM_PART = 255 };
 
 bool kv_item_is_possible(const struct kv_item *item)

@@ -1,20 +1,20 @@
-/* Images: the saved form of a store (kv.h describes saving and loading). An image is the store's
- * sums and its items, in any order. Its bytes never change, like those of commands.
+/* Images: a store as a snapshot holds it (kv.h describes saving and loading). An image is the
+ * store's sums and its items, in any order. Its bytes never change, like those of log records.
  *
  * The sums, KV_IMAGE_SIZE bytes:
  *
  *     offset size
  *     0      8    version counter: the highest version ever given, at most KV_VERSION_MAX
  *     8      8    clock, ms
- *     16     8    keys, with dead keys that are not yet freed, and users
+ *     16     8    keys, with expired keys that are not yet freed, and users
  *     24     8    digest of the whole state (kv_digest)
  *
  * An item is a header of KV_ITEM_HEAD_SIZE bytes, then its key, then its value. That of a
- * collection is its elements (kv/collection/collection.h). Those of a large one come in parts, each an item of
- * its own without a key; other items may stand between them:
+ * collection is its elements (kv/collection/collection.h). Those of a large one come in parts, each
+ * an item of its own without a key; other items may stand between them:
  *
  *     0      2    key size, 0 to KV_KEY_SIZE_MAX
- *     2      1    0; 1: the value is hashed in parts (kv/store/chunk_hash.h); 2: a large collection: the value
+ *     2      1    0; 1: the value is hashed in chunks (kv/store/chunk_hash.h); 2: a large collection: the value
  *                 is its number of elements, 4 bytes, and parts follow; 255: a part of the last
  *                 large collection, with the same version
  *     3      1    type of the value (enum kv_type); in the upper 4 bits: number of the database;
@@ -34,13 +34,13 @@
 
 #define KV_IMAGE_SIZE 32
 #define KV_ITEM_HEAD_SIZE 24
-/* No store ever reaches this version, so a higher one means damage, and there is always a next
- * version. */
+/* No store ever reaches this version. So a higher one in a snapshot means corruption, and
+ * incrementing a version never overflows. */
 #define KV_VERSION_MAX (UINT64_MAX / 2)
 /* Stands for any expiry that is too late for 64 bits. */
 #define KV_EXPIRES_MS_MAX (UINT64_MAX - 1)
 
-/* Of a change of a key: the number of the log entry, and the place among its changes. */
+/* An id in the change feed: the index of the log entry, and the change's sequence number in it. */
 struct kv_change_id {
     uint64_t entry, place;
 };
@@ -50,11 +50,12 @@ struct kv_image {
     /* Unix time minus the log clock (kv/op/op.h); 0 if the log has no KV_OP_SET_UNIX_TIME. It is
      * newer than the format above, and not part of it: the caller must store it as well. */
     int64_t unix_ms;
-    /* No later change is part of the image (kv/store/change_feed.h). The same goes for it. */
+    /* The newest change that the image includes (kv/store/change_feed.h). Like `unix_ms`, it is not
+     * in the format above, and the caller must store it. */
     struct kv_change_id last_change;
 };
 
-/* What a value is. Snapshots have these numbers: they never change. */
+/* The type of a value. Snapshots store these numbers, so they never change. */
 enum kv_type {
     KV_TYPE_STRING,
     KV_TYPE_LIST,
@@ -74,18 +75,18 @@ struct kv_item {
      * the number of elements, and parts follow, which have no key and the same version. */
     bool is_large, is_part;
     uint32_t database;
-    bool in_parts; /* the value is hashed in parts (kv/store/chunk_hash.h) */
-    void *keeper;  /* of items that a save hands out: see struct kv_value; otherwise unused */
+    bool in_parts; /* the value is hashed in chunks (kv/store/chunk_hash.h) */
+    void *keeper;  /* only while saving: the caller's reference to the value (kv_value) */
 };
 
-/* Whether a store can have these sums. Each key has its own version, so there are never more keys
- * than versions. */
+/* Whether the image's counters are consistent. Each key has its own version, so there are never
+ * more keys than versions. */
 bool kv_image_is_possible(const struct kv_image *image);
 
-/* The image must be possible. */
+/* Writes KV_IMAGE_SIZE bytes. kv_image_is_possible() must hold. */
 void kv_image_encode(const struct kv_image *image, uint8_t *bytes);
 
-/* Returns false, and does not change `image`, if the image is not possible. Sets `unix_ms` and
+/* Returns false, and does not change `image`, if the image is not valid. Sets `unix_ms` and
  * `last_change` to 0; the caller sets them afterwards. */
 bool kv_image_decode(const uint8_t *bytes, struct kv_image *image);
 
@@ -93,9 +94,9 @@ bool kv_image_decode(const uint8_t *bytes, struct kv_image *image);
  * value. */
 bool kv_item_is_possible(const struct kv_item *item);
 
-/* Writes the header; key and value follow it unchanged. The item must be possible. */
+/* Writes the header; key and value follow it unchanged. The item must be valid. */
 void kv_item_head_encode(const struct kv_item *item, uint8_t *bytes);
 
-/* Returns false, and does not change `item`, if the item is not possible. Sets key and value to
+/* Returns false, and does not change `item`, if the item is not valid. Sets key and value to
  * NULL; the caller sets them when it has their bytes. */
 bool kv_item_head_decode(const uint8_t *bytes, struct kv_item *item);

@@ -12,7 +12,7 @@
 #define FLAG_LARGE 0x04u    /* a large collection */
 #define TYPE_SHIFT 3        /* three bits: the type of the value */
 #define FLAG_IN_PARTS 0x40u /* `value_hash` is parts_hash() */
-#define FLAG_ROOM 0x80u     /* the body has room_for() its content */
+#define FLAG_ROOM 0x80u     /* the body has spare capacity: its size is room_for() */
 
 struct item_long {
     struct item_head head;
@@ -22,8 +22,8 @@ struct item_long {
     uint16_t slot;
     uint32_t key_hash[2];
     uint32_t value_hash[2];
-    uint8_t body[sizeof(uint8_t *)]; /* pointers, at a multiple of 4 */
-    uint8_t keeper[sizeof(void *)];  /* keeper of the body, if the caller keeps it; or NULL */
+    uint8_t body[sizeof(uint8_t *)]; /* a pointer, as bytes: blocks are only 4-byte aligned */
+    uint8_t keeper[sizeof(void *)]; /* if the body is the caller's memory, its reference; or NULL */
 };
 
 _Static_assert(sizeof(struct item_head) == 16, "the table in kv/store/item.h");
@@ -93,8 +93,8 @@ static void long_set_body(struct item_long *item, const uint8_t *body, void *kee
     memcpy(item->keeper, &keeper, sizeof(keeper));
 }
 
-/* The size of a body that may grow: up to an eighth more than it needs now. It is the same as
- * long as the content fits. */
+/* The capacity of a body that may grow: up to an eighth more than `size`. It stays the same while
+ * the content grows within it. */
 static size_t room_for(size_t size)
 {
     size_t step = (size_t)1 << (60 - __builtin_clzll(size)); /* an eighth of the highest bit */
@@ -121,7 +121,7 @@ static void long_fill(struct item_long *item, const struct item_content *content
     put64(item->key_hash, content->key_hash);
     put64(item->value_hash, content->value_hash);
     if (long_keeper(item) != NULL)
-        return; /* key and value are already there */
+        return; /* the body is the caller's memory, which has key and value */
     copy(long_body(item), content->key, content->key_size);
     copy(long_body(item) + content->key_size, content->value, content->value_size);
 }
@@ -134,8 +134,8 @@ static void long_drop_body(struct items *items, const struct item_long *item)
         memory_release(items->memory, long_body(item), long_body_size(item));
 }
 
-/* Gives the item a body: the caller's bytes if the allocator keeps them, otherwise room for a copy.
- * `has_body`: the item already has a body of this size. */
+/* Gives a long item its body: a reference to the caller's bytes if the allocator allows that,
+ * otherwise memory for a copy. `has_body`: the item already has a body of this size. */
 static void long_give_body(struct items *items, struct item_long *item,
                            const struct item_content *content, bool has_body)
 {
@@ -168,7 +168,7 @@ static uint8_t *short_key(struct item_head *head)
     return (head->flags & FLAG_EXPIRES) != 0 ? bytes + sizeof(uint32_t) : bytes;
 }
 
-/* Writes everything except the key. */
+/* Writes a short item's header and value, but not its key. */
 static void short_fill(struct item_head *head, const struct item_content *content)
 {
     put64(head->version, content->version);
@@ -190,7 +190,7 @@ static uint32_t short_size(const struct item_content *content)
     return fits ? (uint32_t)size : 0;
 }
 
-/* Both. */
+/* Items of either kind, short or long. */
 
 void items_init(struct items *items, struct memory *memory, const uint8_t *hash_key)
 {
@@ -290,8 +290,8 @@ void item_set_root(struct items *items, uint32_t item, const uint8_t *root, uint
     memcpy(long_body(changed) + changed->key_size, root, size);
 }
 
-/* Gives the item a body of its own with room for a value of this length, and moves its content
- * there. */
+/* Gives a long item a private body with capacity for a value of `value_size` bytes, and moves its
+ * content there. */
 static void long_make_room(struct items *items, struct item_long *item, uint32_t value_size)
 {
     const size_t size = room_for((size_t)item->key_size + value_size);

@@ -8,19 +8,19 @@
  *     12     1    flags, with the type of the value
  *     13     1    key size
  *     14     2    value size
- *     16     4    place in the heap of expiries, if it expires
+ *     16     4    index in the expiry heap, if it expires
  *     …           key, value
  *
  * Otherwise it is long: a block of fixed size that starts with the same header and points to a
- * separate body. The body holds key and value, or is memory that the caller keeps for the store
- * (kv_allocator.keep). An item with a large collection (kv/collection/collection.h) is always long. A long
- * item also stores the hashes of its key and value, so that no walk, move or delete has to read
- * kilobytes. For short items these 16 bytes would cost too much, so their hashes are computed again
- * when needed.
+ * separate body. The body holds key and value, or is a reference to the caller's memory
+ * (kv_allocator.keep). An item with a large collection (kv/collection/collection.h) is always long.
+ * A long item also stores the hashes of its key and value, so that no walk, move or delete has to
+ * read kilobytes. For short items these 16 bytes would cost too much, so their hashes are computed
+ * again when needed.
  *
  * A long value can be changed in place, at the cost of the change (item_change()): it is then
- * hashed in parts (kv/store/chunk_hash.h), and its body has room to grow. The first such change after it was
- * written copies and hashes all of it.
+ * hashed in chunks (kv/store/chunk_hash.h), and its body has spare capacity. The first such change
+ * after it was written copies and hashes all of it.
  *
  * The expiry itself is only in the heap (kv/store/expiry_heap.h). */
 #pragma once
@@ -37,10 +37,10 @@
 
 struct items {
     struct memory *memory; /* borrowed */
-    struct pages *pages;   /* borrowed: of large collections */
+    struct pages *pages;   /* borrowed: the pages of large collections */
     struct slab slab;
-    struct hash_key key_hash;   /* for the place of a key in its table */
-    struct hash_key value_hash; /* for the hash of a value in the digests */
+    struct hash_key key_hash;   /* the SipHash key that chooses a key's bucket */
+    struct hash_key value_hash; /* the SipHash key for values, in digests */
 };
 
 /* The start of every block. */
@@ -61,8 +61,8 @@ struct item_content {
     uint64_t version;
     bool expires;
     enum kv_type type;
-    bool is_large; /* a collection's root, which the item holds from now on */
-    bool in_parts; /* the value was hashed in parts */
+    bool is_large; /* the value is a collection's root; the item takes over the reference */
+    bool in_parts; /* `value_hash` is a chunk hash (kv/store/chunk_hash.h) */
 };
 
 /* A stored item. Valid until an item is put, rewritten or dropped. */
@@ -74,40 +74,41 @@ struct item_view {
     bool is_large;
     bool expires, in_parts;
     uint32_t heap_place; /* 0 if it does not expire */
-    void *keeper;        /* see kv_allocator.keep; or NULL */
+    void *keeper;        /* if the value is the caller's memory, its reference; or NULL */
 };
 
 void items_init(struct items *items, struct memory *memory, const uint8_t *hash_key);
-/* Like array_release(), and drops the roots of large collections. Nothing else may be done with the
- * items afterwards. */
+/* Frees all items incrementally, like array_release(), and drops the roots of large collections.
+ * Nothing else may be done with the items afterwards. */
 uint32_t items_release(struct items *items, uint32_t blocks);
 
-/* Whether the slabs have room for an item of these sizes. Reads only the sizes and `expires`. */
+/* Whether the slabs have space for an item of these sizes. Reads only the sizes and `expires`. */
 bool items_have_room(const struct items *items, const struct item_content *content);
 
-/* Creates an item with a copy of key and value. The caller sets its `next` and its place in the
- * heap. */
+/* Creates an item with a copy of key and value. The caller sets its `next` and its index in the
+ * expiry heap. */
 uint32_t item_put(struct items *items, const struct item_content *content);
 
-/* Replaces the content of an item in place. The key must be the same; links and heap place stay.
+/* Replaces the content of an item in place. The key must be the same; links and heap index stay.
  * Returns false, and changes nothing, if the new content needs a block of another kind or size. */
 bool item_rewrite(struct items *items, uint32_t item, const struct item_content *content);
 
 /* Drops the root of a large collection: before the item gets another value or is dropped, unless
  * the caller takes the root over. */
 void item_drop_root(struct items *items, uint32_t item);
-/* Gives it another root of the same elements. */
+/* Replaces the root of an item's large collection by one with the same elements, after a sweep of
+ * its index. */
 void item_set_root(struct items *items, uint32_t item, const uint8_t *root, uint32_t size);
-/* Writes `size` bytes at `offset` of a value that is longer than PART_SIZE. It becomes `value_size`
- * long, which is not shorter than now, and has zeros where it had nothing and gets nothing. With
- * `size` 0 and the same length, the value stays as it is. */
+/* Writes `size` bytes at `offset` of a value that is longer than PART_SIZE. The value grows to
+ * `value_size`, never shrinks, and is padded with zeros, as by SETRANGE. With `size` 0 and the
+ * same length, the value stays as it is. */
 struct item_change {
     const uint8_t *bytes;
     uint64_t offset;
     uint32_t size, value_size;
 };
 void item_change(struct items *items, uint32_t item, const struct item_change *change);
-/* Of a long item. The caller keeps the heap of expiries. */
+/* Sets whether a long item has an expiry. The caller updates the expiry heap. */
 void item_set_expires(struct items *items, uint32_t item, bool expires);
 void item_set_version(struct items *items, uint32_t item, uint64_t version);
 

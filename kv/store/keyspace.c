@@ -9,9 +9,9 @@
  *                                        pages (kv/collection/pages.h)
  *
  * Two places hold an item's handle: one link of its slot's table, and, if the item expires, its
- * entry in the heap. Every change of an item goes through kv_write_item() or kv_remove_key(). They
- * keep both places, the digests and the count up to date, and let a save hand out the old item in
- * time (kv_open_item). */
+ * entry in the heap. Every change of an item goes through kv_write_item() or kv_remove_key().
+ * They keep both places, the digests and the count up to date, and let a snapshot in progress
+ * save the old item first (kv_open_item). */
 #include <assert.h>
 #include <string.h>
 
@@ -122,12 +122,12 @@ struct kv *kv_free_some(struct kv *kv, uint32_t blocks)
     if (blocks == 0 || changes_release(&store->own_changes, blocks) == 0)
         return kv;
     struct memory memory = store->memory;
-    assert(memory.bytes == sizeof(*store)); /* all but the store itself has been given back */
+    assert(memory.bytes == sizeof(*store)); /* everything but the store itself has been freed */
     memory_release(&memory, store, sizeof(*store));
     return NULL;
 }
 
-/* Finds the item of the key at `place`. A hash of 0 means that slot and hash are still to be
+/* Looks the key up, and sets `place->link`. A hash of 0 means that slot and hash are still to be
  * computed. */
 static void look_up(const struct kv *kv, struct place *place)
 {
@@ -194,8 +194,8 @@ static void change_digest(struct kv *kv, uint32_t slot, uint64_t old, uint64_t n
     *digest += new - old;
 }
 
-/* Done only when the digest of all slots is needed, since a slot usually changes many times before
- * that. */
+/* Adds the digests of the changed slots to `digest_of_slots`. This is done lazily, since a slot
+ * usually changes many times between two reads of the digest. */
 static void sum_up_slots(struct kv *kv)
 {
     for (uint32_t i = 0; i < KV_SLOTS / 64; i++) {
@@ -219,7 +219,8 @@ static void note_moved(struct kv *kv, uint32_t old, uint32_t item)
         expiry_moved(&kv->expiry, view.heap_place, item);
 }
 
-/* Removes the item at `place` from everything but the digests. */
+/* Removes an item from its hash table and the expiry heap, and frees it. The caller updates the
+ * digests. */
 static void remove_item(struct kv *kv, struct place *place)
 {
     uint32_t item = *place->link;
@@ -236,7 +237,7 @@ static void remove_item(struct kv *kv, struct place *place)
         note_moved(kv, moved, item);
 }
 
-/* Adds an item to everything but the table and the digests. */
+/* Allocates an item and adds it to the expiry heap. The caller updates hash table and digests. */
 static uint32_t put_item(struct kv *kv, const struct item_content *content, uint64_t expires_ms)
 {
     uint32_t item = item_put(&kv->items, content);
@@ -290,7 +291,7 @@ static struct written written_as(struct kv *kv, const struct place *place,
         .version = item->version,
         .expires_ms = item->expires_ms,
     };
-    if (item->type != KV_TYPE_STRING) /* a loaded one has elements that were not noted */
+    if (item->type != KV_TYPE_STRING) /* a loaded collection's elements have not been measured */
         kv_note_size(kv->store, item->value_size);
     kv->pages_bytes += kv_pages_size(kv, item);
     if (kv->store->value_size_max < item->value_size)
@@ -421,8 +422,8 @@ void kv_change_item(struct kv *kv, struct place *place, const struct kv_change *
         kv->store->value_size_max = change->value.value_size;
 }
 
-/* A value that is too long for a slab block keeps the hash it was given, which may be 0. For all
- * others the hash is computed from the value whenever it is needed. */
+/* A value that is too long for a slab block stores its hash, so 0 will do. For a shorter one the
+ * hash is computed from the value whenever it is needed. */
 void kv_borrow_item(struct kv *kv, struct place *place, const struct kv_item *item)
 {
     const bool is_short = item->value_size <= SLAB_BLOCK_MAX;
@@ -448,7 +449,7 @@ void kv_remove_item(struct kv *kv, uint32_t item)
 {
     struct item_view view;
     item_view(&kv->items, item, &view);
-    kv_step(kv, view.value_size / 8); /* to free is faster than to copy */
+    kv_step(kv, view.value_size / 8); /* freeing costs less than copying */
     struct place place = {
         .key = view.key,
         .key_size = view.key_size,
@@ -459,8 +460,8 @@ void kv_remove_item(struct kv *kv, uint32_t item)
     kv_remove_key(kv, &place);
 }
 
-/* The database with the key that dies first, and when; of two, that with the lower number. NULL: no
- * key expires. */
+/* The database whose next key expires first, and when; on a tie, the one with the lower number.
+ * NULL if no key has an expiry. */
 static struct kv *next_to_expire(const struct store *store, uint64_t *expires_ms)
 {
     const struct kv *next = NULL;

@@ -12,7 +12,8 @@
 #include "kv/base/bytes.h"
 #include "kv/store/state.h"
 
-/* Seven slots of a store with ten million keys. */
+/* Loaded items are inserted into the hash tables in batches of this many: about seven slots of a
+ * store with ten million keys. */
 #define ARRIVALS_MAX 4096
 
 struct kv *kv_load_start(const struct kv_allocator *allocator, const uint8_t *hash_key,
@@ -30,8 +31,8 @@ struct kv *kv_load_start(const struct kv_allocator *allocator, const uint8_t *ha
     return kv;
 }
 
-/* The saved store had room for all its items, and slabs are packed in the same way whatever the
- * order. */
+/* Whether the slabs have space for the item. They always do for a valid snapshot: the saved store
+ * held all its items, and slabs pack equally well in any order. */
 static bool has_room(const struct kv *database, const struct kv_item *item)
 {
     const struct item_content content = {
@@ -65,7 +66,7 @@ void kv_release_arrivals(struct kv *kv)
     kv->store->arrival_count = 0;
 }
 
-/* The tables' `keys` already include them. */
+/* Inserts the batch of loaded items into their hash tables, whose `keys` already count them. */
 static void put_arrivals(struct kv *kv)
 {
     for (uint32_t i = 0; i < kv->store->arrival_count; i++) {
@@ -111,7 +112,7 @@ static void add_item(struct kv *kv, const struct kv_item *item)
 
 /* -- Large collections ------------------------------------------------------------------------- */
 
-/* Their items are added when all parts are there. */
+/* Starts to load a large collection. Its key is added once all its parts have been loaded. */
 static bool begin_large(struct store *store, const struct kv_item *item)
 {
     struct incoming *incoming;

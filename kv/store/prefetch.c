@@ -11,8 +11,8 @@
 #include "kv/store/state.h"
 
 #define LINE_SIZE 64
-#define ITEM_BYTES_MAX 256 /* of one item; the processor itself fetches the rest */
-#define ITEMS_MAX 2        /* of one bucket; few have more */
+#define ITEM_BYTES_MAX 256 /* bytes to prefetch of an item; the processor fetches the rest */
+#define ITEMS_MAX 2        /* items to prefetch of a bucket; few buckets have more */
 
 /* Prefetches the item that `link` holds. Returns the link to the next item, which must not be read
  * before this one has arrived. */
@@ -26,13 +26,13 @@ static const uint32_t *prefetch_item(const struct items *items, const uint32_t *
     const uint8_t *block = (const uint8_t *)slab_at(&items->slab, *link);
     for (uint32_t at = 0; at < size; at += LINE_SIZE)
         __builtin_prefetch(block + at);
-    __builtin_prefetch(block + size - 1); /* a block may begin anywhere in a line */
+    __builtin_prefetch(block + size - 1); /* a block need not be aligned to a cache line */
     return item_next(items, *link);
 }
 
 struct bucket {
-    const struct items *items; /* of its database */
-    const uint32_t *link;      /* NULL: it is empty */
+    const struct items *items; /* the items of the bucket's database */
+    const uint32_t *link;      /* to the next item to prefetch; NULL: none */
 };
 
 /* Prefetches the items of these buckets. Overwrites their links. */
@@ -100,7 +100,8 @@ void kv_prefetch_growth(const struct kv *kv, const struct kv_key *keys, uint32_t
     prefetch_buckets(buckets, growing);
 }
 
-/* Prefetches only the first key of a call. A call with many keys prefetches the others itself. */
+/* Prefetches only the first key of each record. An op with many keys prefetches the others
+ * itself. */
 void kv_prefetch_records(const struct kv *kv, struct kv_record *records, uint32_t count)
 {
     struct kv_key keys[KV_PREFETCH_MAX];

@@ -1,38 +1,37 @@
-/* Saves a store while it goes on being written: in slices, without a copy and without a mark on any
- * item.
+/* Saves a snapshot while writes go on: in slices, without a fork, a copy or a mark on any item.
  *
- * The walk passes every item once: one database after the other, slot by slot, and in each slot
- * along the line of kv/store/table.h, where an item never moves although the tables grow and shrink. Two
- * comparisons tell which items the walk still has to hand out:
+ * A scan visits every item once: database by database, slot by slot, and within a slot in cursor
+ * order (kv/store/table.h), which does not change when the table grows or shrinks. Two comparisons
+ * show which items are still to be saved:
  *
- *     version <= the counter's at the start    the item is part of the image. Each write gives
- *                                              a later version, so newer items are not.
- *     (slot, point on the line) >= the walk's  the walk has not passed it.
+ *     version <= the counter at the start    the item is part of the snapshot. Each write gives
+ *                                            a later version, so newer items are not.
+ *     (slot, cursor) >= the scan's           the scan has not passed it.
  *
- * An item for which both hold is handed out before it is overwritten, deleted or freed. After that
- * it is newer, or gone, so the walk skips it. All other items are handed out when the walk reaches
- * them, and none of those can have changed. So each item of the image is handed out exactly once,
- * as it was at the start.
+ * An item for which both hold is saved just before it is overwritten, deleted or freed. After that
+ * it is newer, or gone, so the scan skips it. All other items are saved when the scan reaches them,
+ * and none of those can have changed. So each item of the snapshot is saved exactly once, as it was
+ * at the start.
  *
  * The price: a write to such an item also copies the old one, and a kv_begin() that frees
- * KV_EXPIRE_MAX dead keys may hand out all of them.
+ * KV_EXPIRE_MAX expired keys may save all of them.
  *
- * A large collection is not handed out at once, but held as it is (kv/collection/collection.h), and each step
- * first hands out parts of what is held. */
+ * A large collection is not saved at once. The save takes a reference to it
+ * (kv/collection/collection.h), and each step first saves parts of such collections. */
 #include <assert.h>
 #include <string.h>
 
 #include "kv/base/bytes.h"
 #include "kv/store/state.h"
 
-/* One step reads at most this many buckets. There are about as many buckets as keys, so this limit
- * is for empty buckets, and items that are newer than the image. They take about 0.1 µs each if they
- * are in no cache. */
+/* One step of a save reads at most this many buckets. The limit matters where buckets yield nothing
+ * to save: they are empty, or their items are newer than the snapshot. Each takes about 0.1 µs on a
+ * cache miss. */
 #define STEP_BUCKETS_MAX 2048
-/* And it skips about so many empty slots, which takes some 20 µs. */
+/* One step of a save skips about this many empty slots at most, which takes some 20 µs. */
 #define STEP_SLOTS_MAX 4096u
-/* The size of the elements in a part; a longer element is a part of its own. A part is loaded in one
- * turn: up to a millisecond. */
+/* A large collection is saved in parts of at most this many bytes; a longer element is a part of
+ * its own. Loading a part takes up to a millisecond, within one turn of the event loop. */
 #define PART_BYTES_MAX 8192u
 
 void kv_save_start(struct kv *kv, kv_save_item *save, void *context, struct kv_image *image)
@@ -191,7 +190,7 @@ static void visit(void *context, uint32_t item)
     hand_out((struct kv *)context, item);
 }
 
-/* Returns their number. Most slots of a small database are empty. */
+/* Moves the scan past empty slots, which are most in a small database. Returns how many. */
 static uint32_t skip_empty_slots(struct kv *kv)
 {
     struct saving *saving = &kv->saving;
@@ -222,8 +221,8 @@ static void end_database(struct store *store, uint32_t number)
     store->saved[number] = NULL;
 }
 
-/* The first database of which something is left to be handed out, wherever it is now: it may have
- * been put aside since, or have another number. NULL: there is none. */
+/* The first database that still has items to save, or NULL. Since the save began, FLUSHDB may have
+ * detached it, or SWAPDB given it another number. */
 static struct kv *next_saved(struct store *store)
 {
     for (uint32_t i = 0; i < KV_ALL_DATABASES; i++) {

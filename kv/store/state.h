@@ -1,5 +1,5 @@
-/* The internals of the store, for the files that implement it: keyspace.c (commands and look-ups),
- * prefetch.c, save.c and load.c (images), db.c, and those that carry out calls (context.h). */
+/* The internals of the store, for the files that implement it: those of kv/store/, and the ops
+ * (kv/op/context.h). */
 #pragma once
 
 #include <assert.h>
@@ -21,39 +21,39 @@ struct slot {
     uint64_t digest;
 };
 
-/* A save under way, of one database. The walk goes over the slots, and in each along the line of
- * kv/store/table.h. */
+/* The progress of a snapshot in one database. It scans slot by slot, each in cursor order
+ * (kv/store/table.h). */
 struct saving {
     bool is_under_way;
-    uint32_t database;     /* its number in the image */
-    uint64_t last_version; /* the image's; items with a later version are not part of it */
-    uint64_t keys_left;    /* keys of the image that are still to be handed out */
+    uint32_t database;     /* the database's number when the snapshot began */
+    uint64_t last_version; /* items with a later version are not part of the snapshot */
+    uint64_t keys_left;    /* keys of the snapshot that are still to be saved */
     uint32_t slot;         /* the slots before it are done */
-    uint64_t cursor;       /* the point that the walk has reached in `slot` */
+    uint64_t cursor;       /* the scan cursor within `slot` */
 };
 
-/* A large collection of the image, as it was at the start. Its elements are handed out in parts. */
+/* A large collection as it was when the snapshot began, waiting to be saved in parts. */
 struct held {
     struct held *next;
-    struct kv_item item; /* key and root are behind this struct */
-    uint32_t count;      /* elements */
-    uint32_t place;      /* those before it have been handed out */
+    struct kv_item item; /* its key and root are allocated right after this struct */
+    uint32_t count;      /* elements in the collection */
+    uint32_t place;      /* the rank of the next element to save */
 };
 
 /* A large collection that is being loaded. */
 struct incoming {
     struct builder builder;
-    struct kv_item item; /* its key is behind this struct */
+    struct kv_item item; /* its key is allocated right after this struct */
 };
 
-/* A loaded item that is in no table yet. */
+/* A loaded item that is not in its slot's hash table yet. */
 struct arrival {
-    uint64_t hash; /* of its key */
+    uint64_t hash; /* the hash of its key */
     uint32_t item;
     uint16_t slot, database;
 };
 
-/* A sorted set whose index is to be swept (sweep.c). */
+/* The bucket of a sorted set whose index has stale entries to remove (sweep.c). */
 struct stale_key {
     uint64_t hash;
     uint32_t slot;
@@ -61,74 +61,76 @@ struct stale_key {
 
 /* A database. */
 struct kv {
-    struct store *store; /* that it belongs to */
+    struct store *store; /* the store that it belongs to */
     struct memory memory;
     struct items items;
     struct expiry expiry;
     struct hash_key digest_key;
-    uint64_t digest_of_slots;        /* the sum of digest_slot() over all that are not `changed` */
-    uint64_t changed[KV_SLOTS / 64]; /* a bit for each slot: kv_digest() adds them */
-    uint64_t keys;                   /* the sum of the tables' */
+    uint64_t digest_of_slots; /* the sum of digest_slot() over slots that are not `changed` */
+    uint64_t changed[KV_SLOTS / 64]; /* a bit for each slot that kv_digest() has yet to add */
+    uint64_t keys;                   /* keys in all slots */
     uint64_t pages_bytes;            /* the sum of kv_pages_size() over all items */
-    bool has_added;                  /* the key that was written last was new */
+    bool has_added;                  /* the last write created its key: a hint for prefetching */
     struct saving saving;
-    struct kv *next_cleared; /* of one that was put aside (db.c) */
+    struct kv *next_cleared; /* links flushed databases that wait to be freed */
     uint32_t slots_freed;
-    struct slot *slots; /* KV_SLOTS of them; NULL: it has had no key */
+    struct slot *slots; /* KV_SLOTS of them; NULL until the first key is added */
 };
 
-/* All databases, and what they have in common. Callers know it by its first database, whose place
- * never changes. */
+/* All databases, and what they share. Callers refer to the store by a pointer to database 0, whose
+ * address never changes. */
 struct store {
     struct kv databases[KV_ALL_DATABASES];
-    uint32_t database_count; /* those from this number on have had no key */
+    uint32_t database_count; /* databases from this number on have never had a key */
     struct memory memory;
-    struct pages pages; /* of all large collections */
+    struct pages pages; /* the pages of all large collections */
     /* The sum of kv_pages_size() over all that COPY has copied since no page was shared. */
     uint64_t copied_bytes;
     uint64_t last_version;
     uint64_t clock_ms;
-    int64_t unix_ms;                       /* Unix time less the log clock; 0: never told */
-    uint32_t key_size_max, value_size_max; /* ever */
-    uint32_t element_size_max;             /* the same in collections, packed */
+    int64_t unix_ms; /* Unix time minus the log clock; 0 until the log sets it */
+    uint32_t key_size_max, value_size_max; /* the largest ever stored */
+    uint32_t element_size_max;             /* the largest packed element of any collection so far */
     struct kv_limits limits;
-    uint64_t work, work_before; /* of all changes; of those before this entry (kv/op/work.h) */
-    uint64_t read_work;         /* of the reads in this entry's transactions */
-    const struct kv_listener *counted;  /* who gets the answer that is counted; or NULL */
-    uint64_t told;                      /* its bytes so far */
-    const struct kv_observer *observer; /* or NULL */
-    const struct kv_op *observed; /* that is carried out; NULL: nobody wants to know its events */
+    uint64_t work, work_before;        /* work of all writes; of those before this entry (work.h) */
+    uint64_t read_work;                /* work of the reads in this entry's transactions */
+    const struct kv_listener *counted; /* the listener whose reply is being measured; or NULL */
+    uint64_t told;                     /* the size of that reply so far */
+    const struct kv_observer *observer; /* gets notifications; or NULL */
+    const struct kv_op *observed;       /* the op being applied; NULL if nobody wants its events */
     struct changes own_changes;
-    const struct changes *changes; /* for readers: a draft has those of the real store */
+    const struct changes
+        *changes; /* the change feed that reads see; in an overlay, the real store's */
     bool is_saving;
-    kv_save_item *save; /* while it is saving */
+    kv_save_item *save; /* receives each item while `is_saving` */
     void *save_context;
-    /* By the number that it had when the save began: where that database is now; NULL: it has been
-     * handed out. */
+    /* The databases that the snapshot has yet to finish, indexed by their numbers when it began
+     * (SWAPDB and FLUSHDB move them). NULL: done. */
     struct kv *saved[KV_ALL_DATABASES];
-    uint64_t step_bytes;      /* handed out in this step */
-    struct held *held, *last; /* in the order in which they are handed out; or NULL */
-    /* What was put aside, the latest first; and the one of these that is being given back, which is
-     * in that list no more. */
+    uint64_t step_bytes;      /* bytes saved in the current step */
+    struct held *held, *last; /* the queue of large collections to save; NULL if empty */
+    /* Flushed databases whose memory is still to be freed, the latest first; and the one that is
+     * being freed now, which has left that list. */
     struct kv *cleared, *freed;
     uint64_t cleared_bytes;
-    struct array stale; /* struct stale_key */
+    struct array stale; /* struct stale_key: sorted sets to sweep */
     bool is_loading;
-    struct kv_image expected; /* while it is loading: what it shall be */
+    struct kv_image expected; /* while loading: the counters and digest that the result must have */
     uint64_t loaded_keys;
-    struct arrival *arrivals; /* and a group of items; or NULL */
+    struct arrival *arrivals; /* loaded items that are in no hash table yet; or NULL */
     uint32_t arrival_count;
-    struct incoming *incoming; /* or NULL */
+    struct incoming *incoming; /* the large collection being loaded; or NULL */
 };
 
-/* Whether the events of calls are told, or kept as changes. */
+/* Whether ops must produce events: for keyspace notifications, or for the change feed. */
 static inline bool kv_is_observed(const struct store *store)
 {
     return store->observer != NULL &&
            (store->observer->on_event != NULL || store->observer->changes_max > 0);
 }
 
-/* For the bounds of kv/op/cost.c: a collection has an element of up to this size. */
+/* Records that some collection has an element of up to this size. Cost estimates use the
+ * maximum. */
 static inline void kv_note_size(struct store *store, uint32_t size)
 {
     if (store->element_size_max < size)
@@ -141,14 +143,14 @@ static inline void kv_step(const struct kv *kv, size_t size)
     memory_step_bytes(&kv->items.pages->memory, size);
 }
 
-/* kv_database(), for those that write. */
+/* Like kv_database(), but not const: for writes. */
 static inline struct kv *kv_database_of(const struct kv *kv, uint32_t number)
 {
     assert(number < KV_ALL_DATABASES);
     return &kv->store->databases[number];
 }
 
-/* The value of a collection. */
+/* An item's value, as the argument of the collection_*() functions. */
 static inline struct collection_value kv_collection_of(const struct kv_item *item)
 {
     return (struct collection_value){ item->type, item->is_large, item->value, item->value_size };
@@ -162,7 +164,7 @@ static inline uint64_t kv_pages_size(const struct kv *kv, const struct kv_item *
     return item->is_large ? collection_memory(kv->items.pages, &value) : 0;
 }
 
-/* Where a key is, or would be. */
+/* The result of looking up a key: its slot and hash, and its item if it exists. */
 struct place {
     const uint8_t *key;
     uint32_t key_size;
@@ -174,23 +176,24 @@ struct place {
 struct place kv_find_place(const struct kv *kv, const uint8_t *key, size_t key_size);
 struct place kv_find_key(const struct kv *kv, const struct kv_key *key);
 
-/* Loads the next KV_PREFETCH_MAX buckets from `cursor` on into the processor's caches, for a caller
- * that walks along the line of the slots (kv/store/table.h). See prefetch.c. */
+/* Prefetches the next KV_PREFETCH_MAX buckets from `cursor` on, for a caller that scans the slots
+ * in cursor order (kv/store/table.h). */
 void kv_prefetch_line(const struct kv *kv, uint32_t slot, uint64_t cursor);
-/* Call it after kv_prefetch() if the keys are about to be written. If the last write added a key,
- * these writes probably do too, and their tables grow. */
+/* Prefetches the buckets that adding these keys would split. Call it after kv_prefetch() if the
+ * keys are about to be written: if the last write added a key, these probably do too. */
 void kv_prefetch_growth(const struct kv *kv, const struct kv_key *keys, uint32_t count);
 
 /* Sets the key at `place` to `item`, and updates digests and expiry. The caller counts versions.
  * The root of a large collection is the store's from then on; that of the old value is dropped. */
 void kv_write_item(struct kv *kv, struct place *place, const struct kv_item *item);
-/* The same in two steps, for a caller who changes the old value where it is. kv_open_item() lets a
- * save have it first, and either drops it or hands its root over to the caller. kv_close_item()
- * takes what that has returned. `item` NULL: removes the key. */
+/* kv_write_item() in two steps, for a caller that changes the old value in place. kv_open_item()
+ * lets a snapshot in progress save the old item, and then either drops its root or hands it over to
+ * the caller. It returns the item's digest, which kv_close_item() takes as `old`. A NULL `item`
+ * removes the key. */
 uint64_t kv_open_item(struct kv *kv, const struct place *place, bool drops_value);
 void kv_close_item(struct kv *kv, struct place *place, const struct kv_item *item, uint64_t old);
-/* The same, but does not hash a value that is kept where it is. For stores whose digests are never
- * compared. */
+/* Like kv_write_item(), but does not hash a long value, which is referenced and not copied. For
+ * stores whose digests are never compared, such as overlays. */
 void kv_borrow_item(struct kv *kv, struct place *place, const struct kv_item *item);
 
 /* Changes a part of a value that is longer than PART_SIZE, and its version and expiry. The cost
@@ -205,27 +208,27 @@ void kv_change_item(struct kv *kv, struct place *place, const struct kv_change *
  * to the table, and the slot to the digest of all slots. Returns the item's handle. */
 uint32_t kv_put_item(struct kv *kv, const struct place *place, const struct kv_item *item);
 
-/* Frees the group of arrivals and the incoming collection when loading ends or is given up.
- * Harmless if there are none. */
+/* Frees the loader's batch of items and its unfinished collection, if any, when loading ends or is
+ * given up. */
 void kv_release_arrivals(struct kv *kv);
 
 /* Forgets all keys without freeing their memory: for a database that has no keys yet, or has handed
  * them over. */
 void kv_make_empty(struct kv *kv);
-/* Have slots: before a key is put into the database. */
+/* Allocates a database's slots, unless it has them. Call it before a key is added. */
 void kv_make_slots(struct kv *kv);
-/* Like array_release(), whatever the database has. */
+/* Frees a database with all its keys incrementally, like array_release(). */
 uint32_t kv_release_database(struct kv *kv, uint32_t blocks);
 
-/* Call kv_note_stale() for each large collection that is written. kv_sweep() looks at `count`
- * elements of one index that needs it. */
+/* Call kv_note_stale() for each large collection that is written: it queues a sorted set whose
+ * index has many stale entries. kv_sweep() checks `count` index entries of one queued set. */
 void kv_note_stale(struct kv *kv, const struct place *place, const struct kv_item *item);
 void kv_sweep(struct store *store, uint32_t count);
 
 /* Removes all keys from a slot, one by one. */
 void kv_empty_slot(struct kv *kv, uint32_t slot);
 
-/* Removes an item, given its place or its handle. */
+/* Removes a key, given the result of its look-up or its item's handle. */
 void kv_remove_key(struct kv *kv, struct place *place);
 void kv_remove_item(struct kv *kv, uint32_t item);
 
@@ -236,6 +239,6 @@ uint64_t kv_expires_ms(uint64_t clock_ms, uint64_t ttl_ms);
 /* The content of an item. It is valid until the next write to the store. */
 struct kv_item kv_item_at(const struct kv *kv, uint32_t item);
 
-/* Call it before the item at `place` is changed or removed. If the save under way has yet to reach
- * the item, it is handed out now. */
+/* Call it before an item is changed or removed. If the snapshot in progress has yet to reach the
+ * item, it is saved now. */
 void kv_save_before_change(struct kv *kv, const struct place *place);

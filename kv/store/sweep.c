@@ -1,12 +1,15 @@
-/* Sweeps the indices of sorted sets of which much was cut out (kv/collection/collection.c), though nobody writes
- * them any more: their memory would stay for ever. An index is no part of the state, so each node
- * does this when it likes.
+/* Removes stale entries from the by-name indexes of sorted sets in the background
+ * (kv/collection/collection.c). Without this, a set that is no longer written after a large range
+ * was removed would keep that memory for ever. An index is not replicated state, so each node
+ * sweeps when it likes.
  *
- * A set is noted whenever it is written with such an index, under whatever name. A note names a
- * bucket, in all databases, so that it needs no copy of the key and outlives SWAPDB. */
+ * A set is queued whenever it is written with such an index, under whatever key. The queue stores
+ * its hash bucket, which is searched in all databases: that needs no copy of the key, and survives
+ * SWAPDB. */
 #include "kv/op/context.h"
 
-/* A new note is compared with so many of the latest. A second note of one set does no harm. */
+/* Before a set is queued, this many of the latest entries are checked for it. A duplicate is
+ * harmless. */
 #define NOTES_COMPARED 256u
 
 static const struct stale_key *note_at(const struct store *store, uint32_t age)
@@ -18,7 +21,7 @@ void kv_note_stale(struct kv *kv, const struct place *place, const struct kv_ite
 {
     const struct collection_value value = kv_collection_of(item);
     struct store *store = kv->store;
-    const bool is_draft = kv->items.pages != &store->pages; /* which nothing sweeps */
+    const bool is_draft = kv->items.pages != &store->pages; /* overlays are never swept */
 
     if (is_draft || !collection_is_wasteful(&value))
         return;
@@ -29,7 +32,8 @@ void kv_note_stale(struct kv *kv, const struct place *place, const struct kv_ite
         (struct stale_key){ place->hash, place->slot };
 }
 
-/* Returns whether the item needed it. */
+/* Sweeps `count` index entries if the item is a sorted set that needs it. Returns whether it
+ * was. */
 static bool sweep_item(struct kv *kv, uint32_t handle, uint32_t count)
 {
     const struct kv_item item = kv_item_at(kv, handle);

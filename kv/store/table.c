@@ -21,7 +21,7 @@ static uint32_t *bucket_at(const struct table *table, uint32_t bucket)
     return (uint32_t *)array_at(&table->buckets, bucket);
 }
 
-/* The bucket that holds the keys of `bucket` before `bucket` is added as the last one. */
+/* The bucket from which `bucket` is split off, and into which it is merged again. */
 static uint32_t origin_of(uint32_t bucket)
 {
     return bucket & mask_of(bucket) >> 1;
@@ -165,17 +165,18 @@ uint64_t table_point(uint64_t hash)
     return reverse(hash);
 }
 
-/* The bits of a hash that decide whether it belongs to `bucket`. */
+/* A mask of the hash bits that decide whether a key belongs to `bucket`. */
 static uint32_t bucket_mask(const struct table *table, uint32_t bucket)
 {
     uint32_t count = table->buckets.count;
     uint32_t mask = mask_of(count);
     uint32_t half = mask >> 1;
-    bool is_cut = (bucket | (mask ^ half)) < count; /* it was split off, or split itself */
+    bool is_cut = (bucket | (mask ^ half)) <
+                  count; /* it has been split at this level, or results from that */
     return is_cut ? mask : half;
 }
 
-/* The last point of the bucket's interval: all bits that do not decide are 1. */
+/* The highest cursor that falls into this bucket: all bits that do not select the bucket are 1. */
 static uint64_t last_point(const struct table *table, uint32_t bucket)
 {
     return reverse(bucket) | ~reverse(bucket_mask(table, bucket));

@@ -33,7 +33,7 @@ struct table {
 };
 
 void table_init(struct table *table); /* takes no memory */
-/* Like array_release(). Does not drop the items. */
+/* Frees the buckets incrementally, like array_release(). Does not free the items. */
 uint32_t table_release(struct table *table, struct memory *memory, uint32_t blocks);
 
 /* The bucket of this hash, as the link that holds its first item. NULL if the table is empty. */
@@ -53,19 +53,17 @@ uint32_t *table_link(const struct table *table, const struct items *items, uint6
 uint32_t *table_next_split(const struct table *table);
 
 void table_add(struct table *table, struct items *items, uint64_t hash, uint32_t item);
-/* The same in two steps, for adding many items: add their number to `keys`, then put each of them.
- * The first table_put() makes room for all of them, and an empty table gets its final size at once.
- * Until the last item is put, the table may only be released. */
+/* table_add() in two steps, for adding many items: add their number to `keys`, then put each of
+ * them. The first table_put() allocates buckets for all of them, and an empty table gets its
+ * final size at once. Until the last item is put, the table may only be released. */
 void table_put(struct table *table, struct items *items, uint64_t hash, uint32_t item);
 /* Removes the item that `link` holds. */
 void table_remove(struct table *table, struct items *items, uint32_t *link);
 
-/* The point of a hash on the line: its bits reversed. It also turns a point, such as a cursor, back
- * into a hash. */
+/* A hash's position in scan order: its bits reversed. It also turns a cursor back into a hash. */
 uint64_t table_point(uint64_t hash);
 
-/* The point at which the bucket after the one with `cursor` begins; 0 if that is the last
- * bucket. */
+/* The cursor at which the next bucket in scan order begins; 0 after the last bucket. */
 uint64_t table_next(const struct table *table, uint64_t cursor);
 
 /* Visits the items of the bucket with `cursor`, from the cursor on. Returns table_next(). */
