@@ -43,10 +43,10 @@ struct kv_allocator {
     void (*release)(void *context, void *memory, size_t size);
     /* May be NULL. Lets the store use a large item without a copy. Key and value are at `bytes`,
      * one after the other, as the caller passed them to kv_apply() or kv_load_item(). If they will
-     * stay there unchanged, keep() returns a non-NULL keeper, and the store calls let_go() with it
+     * stay there unchanged, keep() returns a non-NULL reference, and the store calls unreference() with it
      * when it no longer needs them. If keep() returns NULL, the store makes a copy. */
     void *(*keep)(void *context, const uint8_t *bytes, size_t size);
-    void (*let_go)(void *context, void *keeper);
+    void (*unreference)(void *context, void *reference);
     size_t kept_bytes_min; /* keep() is not called if key and value are smaller together */
     /* May be NULL. Called in the middle of long work, after every `breath_steps` steps of it, so that
      * the caller can send signs of life. It must not use the store. */
@@ -117,7 +117,7 @@ struct kv_value {
     uint32_t size;
     uint64_t version;
     uint64_t expires_ms; /* log clock; 0: never; at most KV_EXPIRES_MS_MAX */
-    void *keeper;        /* what kv_allocator.keep() returned for the bytes; or NULL */
+    void *reference;     /* what kv_allocator.keep() returned for the bytes; or NULL */
     enum kv_type type;
     bool is_large; /* the bytes are the root of a large collection (kv/collection/collection.h) */
 };

@@ -147,23 +147,23 @@ struct content {
 static void add_item(void *context, const struct walk_item *item)
 {
     /* the same for all clusters, so that their sums can be compared */
-    static const struct hash_key hash_key = { 0 };
+    static const struct siphash_key hash_key = { 0 };
     struct content *content = context;
     const uint64_t words[] = {
-        hash_bytes(&hash_key, item->key, item->key_size),
-        hash_bytes(&hash_key, item->value, item->value_size),
+        siphash_bytes(&hash_key, item->key, item->key_size),
+        siphash_bytes(&hash_key, item->value, item->value_size),
         item->ttl_ms >= 0,
         content->database,
-        hash_bytes(&hash_key, item->name, item->name_size),
+        siphash_bytes(&hash_key, item->name, item->name_size),
         item->place,
     };
 
     content->keys += item->is_first;
-    content->sum += hash_words(&hash_key, words,
-                               item->type == WALK_LIST     ? 6
-                               : item->type != WALK_STRING ? 5
-                               : content->database == 0    ? 3
-                                                           : 4);
+    content->sum += siphash_words(&hash_key, words,
+                                  item->type == WALK_LIST     ? 6
+                                  : item->type != WALK_STRING ? 5
+                                  : content->database == 0    ? 3
+                                                              : 4);
 }
 
 static int sum_content(struct cli *cli)

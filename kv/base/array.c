@@ -4,7 +4,7 @@ _Static_assert(sizeof(struct array) <= 16, "there is one for each of 16384 slots
 
 /* The capacity that is allocated for `count` elements: rounded up in steps of 4 to 64, so at most
  * an eighth more (or 3). */
-static uint32_t array_room(uint32_t count)
+static uint32_t array_capacity(uint32_t count)
 {
     uint32_t step = 4;
     while (step < 64 && count > step * 16)
@@ -16,17 +16,17 @@ static uint32_t array_room(uint32_t count)
 static void *fit(struct memory *memory, void *block, uint32_t count, uint32_t new_count,
                  size_t size)
 {
-    size_t room = array_room(count) * size;
-    size_t new_room = array_room(new_count) * size;
-    if (room == new_room)
+    size_t capacity = array_capacity(count) * size;
+    size_t new_capacity = array_capacity(new_count) * size;
+    if (capacity == new_capacity)
         return block;
-    if (room == 0)
-        return memory_alloc(memory, new_room);
-    if (new_room == 0) {
-        memory_release(memory, block, room);
+    if (capacity == 0)
+        return memory_alloc(memory, new_capacity);
+    if (new_capacity == 0) {
+        memory_release(memory, block, capacity);
         return NULL;
     }
-    return memory_resize(memory, block, room, new_room);
+    return memory_resize(memory, block, capacity, new_capacity);
 }
 
 /* wrap() makes a directory whose only entry is `inner`; unwrap() does the reverse. */

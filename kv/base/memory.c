@@ -37,19 +37,19 @@ void memory_release(struct memory *memory, void *block, size_t size)
     memory->allocator.release(memory->allocator.context, block, size);
 }
 
-void *memory_keep(struct memory *memory, const uint8_t *bytes, size_t size)
+void *memory_reference(struct memory *memory, const uint8_t *bytes, size_t size)
 {
     if (memory->allocator.keep == NULL || size < memory->allocator.kept_bytes_min)
         return NULL;
-    void *keeper = memory->allocator.keep(memory->allocator.context, bytes, size);
-    if (keeper != NULL)
+    void *reference = memory->allocator.keep(memory->allocator.context, bytes, size);
+    if (reference != NULL)
         memory->bytes += size;
-    return keeper;
+    return reference;
 }
 
-void memory_let_go(struct memory *memory, void *keeper, size_t size)
+void memory_unreference(struct memory *memory, void *reference, size_t size)
 {
     assert(size <= memory->bytes);
     memory->bytes -= size;
-    memory->allocator.let_go(memory->allocator.context, keeper);
+    memory->allocator.unreference(memory->allocator.context, reference);
 }

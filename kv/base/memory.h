@@ -47,5 +47,5 @@ void memory_release(struct memory *memory, void *block, size_t size);
 /* Takes a reference to the caller's bytes instead of copying them (kv_allocator.keep). Returns the
  * reference, or NULL if they must be copied. They count as allocated memory, since the caller would
  * free them if the store did not need them. */
-void *memory_keep(struct memory *memory, const uint8_t *bytes, size_t size);
-void memory_let_go(struct memory *memory, void *keeper, size_t size);
+void *memory_reference(struct memory *memory, const uint8_t *bytes, size_t size);
+void memory_unreference(struct memory *memory, void *reference, size_t size);

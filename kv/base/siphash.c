@@ -30,20 +30,21 @@ static inline uint64_t finish(struct sip *s, size_t before, const uint8_t *bytes
     return sip_end(s, rest, before + size);
 }
 
-uint64_t hash_bytes(const struct hash_key *key, const uint8_t *bytes, size_t size)
+uint64_t siphash_bytes(const struct siphash_key *key, const uint8_t *bytes, size_t size)
 {
     struct sip s = sip_start(key);
     return finish(&s, 0, bytes, size);
 }
 
-uint64_t hash_part(const struct hash_key *key, uint64_t number, const uint8_t *bytes, size_t size)
+uint64_t siphash_chunk(const struct siphash_key *key, uint64_t number, const uint8_t *bytes,
+                       size_t size)
 {
     struct sip s = sip_start(key);
     sip_word(&s, number);
     return finish(&s, sizeof(number), bytes, size);
 }
 
-uint64_t hash_words(const struct hash_key *key, const uint64_t *words, size_t count)
+uint64_t siphash_words(const struct siphash_key *key, const uint64_t *words, size_t count)
 {
     struct sip s = sip_start(key);
     for (size_t i = 0; i < count; i++)
@@ -51,14 +52,14 @@ uint64_t hash_words(const struct hash_key *key, const uint64_t *words, size_t co
     return sip_end(&s, 0, count * 8);
 }
 
-struct hash_key hash_key_derive(const uint8_t *bytes, uint64_t use)
+struct siphash_key siphash_key_derive(const uint8_t *bytes, uint64_t use)
 {
-    struct hash_key root = {
+    struct siphash_key root = {
         .k0 = load_word(bytes),
         .k1 = load_word(bytes + 8),
     };
-    return (struct hash_key){
-        .k0 = hash_words(&root, (uint64_t[]){ use, 0 }, 2),
-        .k1 = hash_words(&root, (uint64_t[]){ use, 1 }, 2),
+    return (struct siphash_key){
+        .k0 = siphash_words(&root, (uint64_t[]){ use, 0 }, 2),
+        .k1 = siphash_words(&root, (uint64_t[]){ use, 1 }, 2),
     };
 }

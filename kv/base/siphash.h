@@ -12,19 +12,20 @@
 #include <stddef.h>
 #include <stdint.h>
 
-struct hash_key {
+struct siphash_key {
     uint64_t k0, k1;
 };
 
 /* Derives an independent SipHash key for each value of `use` from the cluster's key, `bytes`
  * (KV_HASH_KEY_SIZE of them). */
-struct hash_key hash_key_derive(const uint8_t *bytes, uint64_t use);
+struct siphash_key siphash_key_derive(const uint8_t *bytes, uint64_t use);
 
 /* `bytes` may be NULL if `size` is 0. */
-uint64_t hash_bytes(const struct hash_key *key, const uint8_t *bytes, size_t size);
+uint64_t siphash_bytes(const struct siphash_key *key, const uint8_t *bytes, size_t size);
 
 /* Hashes a chunk of a long value, prefixed with the chunk's number. */
-uint64_t hash_part(const struct hash_key *key, uint64_t number, const uint8_t *bytes, size_t size);
+uint64_t siphash_chunk(const struct siphash_key *key, uint64_t number, const uint8_t *bytes,
+                       size_t size);
 
 /* The hash of the words' little-endian bytes. */
-uint64_t hash_words(const struct hash_key *key, const uint64_t *words, size_t count);
+uint64_t siphash_words(const struct siphash_key *key, const uint64_t *words, size_t count);

@@ -32,7 +32,7 @@ static inline void sip_round(struct sip *s)
     s->v2 = rotate_left(s->v2, 32);
 }
 
-static inline struct sip sip_start(const struct hash_key *key)
+static inline struct sip sip_start(const struct siphash_key *key)
 {
     /* The ASCII bytes of "somepseudorandomlygeneratedbytes". */
     return (struct sip){

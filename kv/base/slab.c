@@ -108,7 +108,7 @@ static bool is_full(const struct slab *slab, uint32_t class, uint32_t stride)
     return blocks->chunk == 0 || blocks->count == SLAB_CHUNK_SIZE / stride;
 }
 
-bool slab_has_room(const struct slab *slab, uint32_t size)
+bool slab_has_space(const struct slab *slab, uint32_t size)
 {
     if (slab->unused != 0 || slab->chunks.count < SLAB_CHUNKS_MAX)
         return true;

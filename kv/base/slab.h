@@ -59,7 +59,7 @@ uint32_t slab_release(struct slab *slab, struct memory *memory, uint32_t blocks)
 uint32_t slab_stride(uint32_t size);
 
 /* Whether one more block of this size can be allocated without exceeding SLAB_CHUNKS_MAX. */
-bool slab_has_room(const struct slab *slab, uint32_t size);
+bool slab_has_space(const struct slab *slab, uint32_t size);
 
 uint32_t slab_alloc(struct slab *slab, struct memory *memory, uint32_t size);
 

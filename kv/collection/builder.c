@@ -40,12 +40,12 @@ static void add_to_bucket(struct builder *builder, const uint8_t *packed,
     const uint32_t size = tree_size(index, packed);
     const uint32_t wanted = bucket->size + size;
 
-    if (wanted > bucket->room) {
-        const uint32_t old = bucket->room;
-        bucket->room = wanted + wanted / 2 + BUCKET_BYTES_MIN;
-        bucket->bytes = (uint8_t *)(old == 0 ? memory_alloc(builder->memory, bucket->room)
+    if (wanted > bucket->capacity) {
+        const uint32_t old = bucket->capacity;
+        bucket->capacity = wanted + wanted / 2 + BUCKET_BYTES_MIN;
+        bucket->bytes = (uint8_t *)(old == 0 ? memory_alloc(builder->memory, bucket->capacity)
                                              : memory_resize(builder->memory, bucket->bytes, old,
-                                                             bucket->room));
+                                                             bucket->capacity));
     }
     memcpy(bucket->bytes + bucket->size, packed, size);
     bucket->size = wanted;
@@ -53,8 +53,8 @@ static void add_to_bucket(struct builder *builder, const uint8_t *packed,
 
 static void release_bucket(struct builder *builder, struct builder_bucket *bucket)
 {
-    if (bucket->room > 0)
-        memory_release(builder->memory, bucket->bytes, bucket->room);
+    if (bucket->capacity > 0)
+        memory_release(builder->memory, bucket->bytes, bucket->capacity);
     *bucket = (struct builder_bucket){ .size = 0 };
 }
 

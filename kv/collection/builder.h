@@ -15,7 +15,7 @@
 
 struct builder_bucket {
     uint8_t *bytes; /* packed elements */
-    uint32_t size, room;
+    uint32_t size, capacity;
 };
 
 struct builder {

@@ -125,10 +125,10 @@ static struct span packed_find(const struct collection *collection, const struct
 }
 
 /* The bytes of `count` elements, starting at `rank`. */
-static struct span packed_at(const struct collection *collection, uint32_t place, uint32_t count)
+static struct span packed_at(const struct collection *collection, uint32_t rank, uint32_t count)
 {
     struct span span = { 0, 0 };
-    for (; place > 0; place--)
+    for (; rank > 0; rank--)
         span.from += tree_size(&collection->elements, collection->packed + span.from);
     for (span.to = span.from; count > 0; count--)
         span.to += tree_size(&collection->elements, collection->packed + span.to);
@@ -204,13 +204,14 @@ void collection_drop(struct pages *pages, const struct collection_value *value)
 uint64_t collection_hash(const struct pages *pages, const struct collection_value *value)
 {
     struct root root = root_of(value);
-    return hash_words(&pages->hash, (uint64_t[]){ root.elements.count, root.elements.digest }, 2);
+    return siphash_words(&pages->hash, (uint64_t[]){ root.elements.count, root.elements.digest },
+                         2);
 }
 
 void collection_open(struct collection *collection, struct pages *pages,
                      const struct collection_value *value)
 {
-    static const enum tree_order orders[] = { [KV_TYPE_LIST] = BY_PLACE,
+    static const enum tree_order orders[] = { [KV_TYPE_LIST] = BY_RANK,
                                               [KV_TYPE_SET] = BY_NAME,
                                               [KV_TYPE_HASH] = BY_NAME,
                                               [KV_TYPE_ZSET] = BY_SCORE,
@@ -237,9 +238,9 @@ struct collection_value collection_value(struct collection *collection)
     if (collection->is_large) {
         const struct root root = { collection->elements.root, collection->elements.longest,
                                    collection->index.root, collection->swept };
-        value.bytes = collection->room;
+        value.bytes = collection->buffer;
         value.size = collection->type == KV_TYPE_ZSET ? sizeof(root) : SHORT_ROOT_SIZE;
-        memcpy(collection->room, &root, value.size);
+        memcpy(collection->buffer, &root, value.size);
     }
     return value;
 }
@@ -264,15 +265,15 @@ uint32_t collection_longest(const struct collection *collection)
     return collection->is_large ? collection->elements.longest : collection->packed_size;
 }
 
-uint64_t collection_bytes_before(const struct collection *collection, uint32_t place)
+uint64_t collection_bytes_before(const struct collection *collection, uint32_t rank)
 {
     struct element element;
     if (!collection->is_large)
-        return packed_at(collection, place, 0).from;
-    if (place == collection->elements.root.count)
+        return packed_at(collection, rank, 0).from;
+    if (rank == collection->elements.root.count)
         return collection->elements.root.bytes;
-    struct tree_leaf leaf = tree_leaf(&collection->elements, place);
-    for (; leaf.first < place; leaf.first++) {
+    struct tree_leaf leaf = tree_leaf(&collection->elements, rank);
+    for (; leaf.first < rank; leaf.first++) {
         leaf.bytes += read_element(collection, leaf.bytes, &element);
         leaf.before += element_size(collection->type, &element);
     }
@@ -299,15 +300,15 @@ struct packed_element {
 static void packed_replace(struct collection *collection, const struct span *span,
                            const struct packed_element *added)
 {
-    uint8_t *room = collection->room;
+    uint8_t *buffer = collection->buffer;
     uint32_t rest = collection->packed_size - span->to;
 
     assert(span->from + added->size + rest <= COLLECTION_PACKED_MAX);
-    if (collection->packed != room && collection->packed_size > 0)
-        memcpy(room, collection->packed, collection->packed_size);
-    collection->packed = room;
-    memmove(room + span->from + added->size, room + span->to, rest);
-    memcpy(room + span->from, added->bytes, added->size);
+    if (collection->packed != buffer && collection->packed_size > 0)
+        memcpy(buffer, collection->packed, collection->packed_size);
+    collection->packed = buffer;
+    memmove(buffer + span->from + added->size, buffer + span->to, rest);
+    memcpy(buffer + span->from, added->bytes, added->size);
     collection->packed_size = span->from + added->size + rest;
 }
 
@@ -319,7 +320,7 @@ static bool packed_put(struct collection *collection, const struct span *span,
                        const struct element *element)
 {
     struct packed_element added;
-    struct span place = *span;
+    struct span target = *span;
 
     added.size = element_size(collection->type, element);
     if ((uint64_t)added.size + collection->packed_size - (span->to - span->from) >
@@ -331,9 +332,9 @@ static bool packed_put(struct collection *collection, const struct span *span,
         packed_replace(collection, span, &nothing);
         (void)read_element(collection, added.bytes, &copy);
         const struct bound bound = { copy.score, &copy.name, false };
-        place = packed_at(collection, collection_before(collection, &bound), 0);
+        target = packed_at(collection, collection_before(collection, &bound), 0);
     }
-    packed_replace(collection, &place, &added);
+    packed_replace(collection, &target, &added);
     return true;
 }
 
@@ -411,12 +412,12 @@ static bool is_same(enum kv_type type, const struct element *a, const struct ele
            (a->value.size == b->value.size && tree_compare_names(&a->value, &b->value) == 0);
 }
 
-static void put_at(struct collection *collection, uint32_t place, uint32_t removed,
+static void put_at(struct collection *collection, uint32_t rank, uint32_t removed,
                    const struct kv_argument *element)
 {
     struct tree_element added;
     tree_write(&collection->elements, element, &added);
-    tree_replace(&collection->elements, place, removed, &added);
+    tree_replace(&collection->elements, rank, removed, &added);
 }
 
 /* Inserts or replaces an element of a large collection. If it is unchanged, no page is written. */
@@ -467,12 +468,12 @@ static void make_packed(struct collection *collection)
 
     collection_walk(&walk, collection, 0, collection->elements.root.count, false);
     while (collection_next(&walk, &element)) {
-        element_encode(collection->type, &element, collection->room + size);
+        element_encode(collection->type, &element, collection->buffer + size);
         size += element_size(collection->type, &element);
     }
     tree_replace(&collection->elements, 0, collection->elements.root.count, NULL);
     tree_replace(&collection->index, 0, collection->index.root.count, NULL);
-    collection->packed = collection->room;
+    collection->packed = collection->buffer;
     collection->packed_size = size;
     collection->is_large = false;
 }
@@ -615,11 +616,11 @@ bool collection_remove(struct collection *collection, const struct kv_argument *
 
 /* -- By rank ----------------------------------------------------------------------------------- */
 
-void collection_at(const struct collection *collection, uint32_t place, struct element *element)
+void collection_at(const struct collection *collection, uint32_t rank, struct element *element)
 {
     const uint8_t *bytes = collection->is_large
-                               ? tree_at(&collection->elements, place)
-                               : collection->packed + packed_at(collection, place, 0).from;
+                               ? tree_at(&collection->elements, rank)
+                               : collection->packed + packed_at(collection, rank, 0).from;
     (void)read_element(collection, bytes, element);
     step(collection, element->name.size);
 }
@@ -650,31 +651,30 @@ void collection_cut(struct collection *collection, uint32_t from, uint32_t count
     finish(collection);
 }
 
-static void list_put(struct collection *list, uint32_t place, uint32_t removed,
+static void list_put(struct collection *list, uint32_t rank, uint32_t removed,
                      const struct kv_argument *element)
 {
     assert(list->type == KV_TYPE_LIST);
     step(list, 0);
     if (!list->is_large) {
-        struct span span = packed_at(list, place, removed);
+        struct span span = packed_at(list, rank, removed);
         if (packed_put(list, &span, &(struct element){ .name = *element }))
             return;
         make_large(list);
     }
-    put_at(list, place, removed, element);
+    put_at(list, rank, removed, element);
     finish(list);
 }
 
-void collection_insert(struct collection *collection, uint32_t place,
+void collection_insert(struct collection *collection, uint32_t rank,
                        const struct kv_argument *element)
 {
-    list_put(collection, place, 0, element);
+    list_put(collection, rank, 0, element);
 }
 
-void collection_set(struct collection *collection, uint32_t place,
-                    const struct kv_argument *element)
+void collection_set(struct collection *collection, uint32_t rank, const struct kv_argument *element)
 {
-    list_put(collection, place, 1, element);
+    list_put(collection, rank, 1, element);
 }
 
 uint32_t collection_before(const struct collection *collection, const struct bound *bound)
@@ -687,18 +687,18 @@ uint32_t collection_before(const struct collection *collection, const struct bou
         (void)tree_find(tree, &point, &spot);
     else
         (void)tree_find_in(tree, collection->packed, collection->packed_size, &point, &spot);
-    return collection->is_large ? tree_place(tree, &spot) : spot.passed;
+    return collection->is_large ? tree_rank(tree, &spot) : spot.passed;
 }
 
 /* -- Walking ----------------------------------------------------------------------------------- */
 
 static void walk_tree(struct walk *walk, const struct collection *collection,
-                      const struct tree *tree, uint32_t place)
+                      const struct tree *tree, uint32_t rank)
 {
     walk->collection = collection;
     walk->tree = tree;
-    walk->place = place;
-    walk->left = tree->root.count - place;
+    walk->rank = rank;
+    walk->left = tree->root.count - rank;
     walk->is_backwards = false;
     walk->first = walk->count = 0;
 }
@@ -712,7 +712,7 @@ void collection_walk(struct walk *walk, const struct collection *collection, uin
         walk->count = tree_offsets(walk->tree, walk->bytes, collection->packed_size, walk->offsets);
     }
     memory_steps(&walk->tree->pages->memory, walk->count);
-    walk->place = is_backwards ? from + count - 1 : from;
+    walk->rank = is_backwards ? from + count - 1 : from;
     walk->left = count;
     walk->is_backwards = is_backwards;
 }
@@ -721,18 +721,18 @@ bool collection_next(struct walk *walk, struct element *element)
 {
     if (walk->left == 0)
         return false;
-    if (walk->place - walk->first >= walk->count) {
-        struct tree_leaf leaf = tree_leaf(walk->tree, walk->place);
+    if (walk->rank - walk->first >= walk->count) {
+        struct tree_leaf leaf = tree_leaf(walk->tree, walk->rank);
         walk->bytes = leaf.bytes;
         walk->first = leaf.first;
         walk->count = tree_offsets(walk->tree, leaf.bytes, leaf.size, walk->offsets);
         memory_steps(&walk->tree->pages->memory, walk->count);
     }
-    const uint8_t *bytes = walk->bytes + walk->offsets[walk->place - walk->first];
+    const uint8_t *bytes = walk->bytes + walk->offsets[walk->rank - walk->first];
     (void)read_element(walk->collection, bytes, element);
     if (element->name.size > MEMORY_STEP_BYTES)
         step(walk->collection, element->name.size);
-    walk->place += walk->is_backwards ? UINT32_MAX : 1;
+    walk->rank += walk->is_backwards ? UINT32_MAX : 1;
     walk->left--;
     return true;
 }
@@ -763,9 +763,9 @@ uint32_t collection_scan(const struct collection *collection, uint32_t cursor, u
         return 0;
     }
     (void)tree_find(tree, &point, &spot);
-    walk_tree(&walk, collection, tree, tree_place(tree, &spot));
+    walk_tree(&walk, collection, tree, tree_rank(tree, &spot));
     for (uint32_t visited = 0; collection_next(&walk, &element); visited++) {
-        uint64_t hash = hash_bytes(&tree->pages->hash, element.name.bytes, element.name.size);
+        uint64_t hash = siphash_bytes(&tree->pages->hash, element.name.bytes, element.name.size);
         if (visited >= count && hash >> 32 != cursor)
             return (uint32_t)(hash >> 32);
         cursor = (uint32_t)(hash >> 32);

@@ -96,7 +96,7 @@ struct collection {
     uint32_t swept;        /* the rank in `index` at which the sweep goes on */
     uint32_t packed_size;  /* bytes at `packed`, unless `is_large` */
     const uint8_t *packed; /* the value that was opened; `buffer` after the first write */
-    uint8_t room[COLLECTION_PACKED_MAX];
+    uint8_t buffer[COLLECTION_PACKED_MAX];
 };
 
 /* `value->bytes` is borrowed until the first change, and at most until the item moves. */
@@ -108,7 +108,7 @@ struct collection_value collection_value(struct collection *collection);
 uint32_t collection_count(const struct collection *collection); /* packed: O(bytes) */
 /* The size in packed form of all elements, in O(1), or of those before a rank. */
 uint64_t collection_bytes(const struct collection *collection);
-uint64_t collection_bytes_before(const struct collection *collection, uint32_t place);
+uint64_t collection_bytes_before(const struct collection *collection, uint32_t rank);
 /* An upper bound on the packed size of any element, in O(1). It may differ between nodes. */
 uint32_t collection_longest(const struct collection *collection);
 /* For kv_op_cost(): the most memory that one write may take for copies of shared pages. O(1). */
@@ -147,14 +147,14 @@ bool collection_remove(struct collection *collection, const struct kv_argument *
 /* -- By rank ----------------------------------------------------------------------------------- */
 
 /* `place` must be below the count. */
-void collection_at(const struct collection *collection, uint32_t place, struct element *element);
+void collection_at(const struct collection *collection, uint32_t rank, struct element *element);
 /* Removes `count` elements from `from` on. They must exist. */
 void collection_cut(struct collection *collection, uint32_t from, uint32_t count);
 /* Lists only: collection_insert() adds an element before the one at `rank`, or at the end if `rank`
  * is the count; collection_set() replaces the one at `rank`. */
-void collection_insert(struct collection *collection, uint32_t place,
+void collection_insert(struct collection *collection, uint32_t rank,
                        const struct kv_argument *element);
-void collection_set(struct collection *collection, uint32_t place,
+void collection_set(struct collection *collection, uint32_t rank,
                     const struct kv_argument *element);
 
 /* -- In order: sorted sets and streams --------------------------------------------------------- */
@@ -190,7 +190,7 @@ void collection_sweep(struct collection *set, uint32_t count);
 struct walk {
     const struct collection *collection;
     const struct tree *tree;
-    uint32_t place, left; /* the next element, and how many are still to come */
+    uint32_t rank, left; /* the next element, and how many are still to come */
     bool is_backwards;
     /* The current leaf: its bytes, the rank of its first element, and the offset of each. */
     const uint8_t *bytes;

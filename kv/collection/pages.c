@@ -19,25 +19,25 @@ struct long_string {
 
 /* -- Ids --------------------------------------------------------------------------------------- */
 
-#define CHUNK_SIZE (PAGE_CHUNK_IDS * sizeof(struct page_place))
+#define CHUNK_SIZE (PAGE_CHUNK_IDS * sizeof(struct page_entry))
 
 static uint32_t take_id(struct pages *pages)
 {
     if (pages->open == 0) {
         *(struct page_chunk *)array_push(&pages->chunks, &pages->memory) =
-            (struct page_chunk){ .places = NULL };
+            (struct page_chunk){ .entries = NULL };
         pages->open = pages->chunks.count;
     }
     const uint32_t number = pages->open - 1;
     struct page_chunk *chunk = array_at(&pages->chunks, number);
-    if (chunk->places == NULL) {
-        chunk->places = memory_alloc(&pages->memory, CHUNK_SIZE);
+    if (chunk->entries == NULL) {
+        chunk->entries = memory_alloc(&pages->memory, CHUNK_SIZE);
         chunk->unused = 0;
         for (uint32_t i = 0; i < PAGE_CHUNK_IDS; i++)
-            chunk->places[i] = (struct page_place){ .handle = i + 1, .holders = NO_PAGE };
+            chunk->entries[i] = (struct page_entry){ .handle = i + 1, .references = NO_PAGE };
     }
     const uint32_t i = chunk->unused;
-    chunk->unused = (uint8_t)chunk->places[i].handle;
+    chunk->unused = (uint8_t)chunk->entries[i].handle;
     if (++chunk->used == PAGE_CHUNK_IDS)
         pages->open = chunk->next_open;
     return number * PAGE_CHUNK_IDS + i + 1;
@@ -48,15 +48,15 @@ static void give_id_back(struct pages *pages, uint32_t id)
     const uint32_t number = (id - 1) / PAGE_CHUNK_IDS, i = (id - 1) % PAGE_CHUNK_IDS;
     struct page_chunk *chunk = array_at(&pages->chunks, number);
 
-    chunk->places[i] = (struct page_place){ .handle = chunk->unused, .holders = NO_PAGE };
+    chunk->entries[i] = (struct page_entry){ .handle = chunk->unused, .references = NO_PAGE };
     chunk->unused = (uint8_t)i;
     if (chunk->used-- == PAGE_CHUNK_IDS) {
         chunk->next_open = pages->open;
         pages->open = number + 1;
     }
     if (chunk->used == 0) {
-        memory_release(&pages->memory, chunk->places, CHUNK_SIZE);
-        chunk->places = NULL;
+        memory_release(&pages->memory, chunk->entries, CHUNK_SIZE);
+        chunk->entries = NULL;
     }
 }
 
@@ -74,10 +74,10 @@ static uint32_t block_size(uint32_t size)
 
 static struct page *set_block(struct pages *pages, uint32_t id, uint32_t handle)
 {
-    struct page_place *place = page_place(pages, id);
-    place->handle = handle;
-    place->page = (struct page *)slab_at(&pages->slab, handle);
-    return place->page;
+    struct page_entry *entry = page_entry(pages, id);
+    entry->handle = handle;
+    entry->page = (struct page *)slab_at(&pages->slab, handle);
+    return entry->page;
 }
 
 static struct page *new_block(struct pages *pages, uint32_t id, uint32_t size)
@@ -95,7 +95,7 @@ uint32_t page_new(struct pages *pages, uint8_t level, uint32_t size)
 {
     const uint32_t id = take_id(pages);
 
-    page_place(pages, id)->holders = 1;
+    page_entry(pages, id)->references = 1;
     *new_block(pages, id, size) = (struct page){ .id = id, .size = (uint16_t)size, .level = level };
     return id;
 }
@@ -103,7 +103,7 @@ uint32_t page_new(struct pages *pages, uint8_t level, uint32_t size)
 struct page *page_change(struct pages *pages, uint32_t id, const struct page_part *part)
 {
     struct page *page = page_at(pages, id), *changed = page;
-    const uint32_t old = page_place(pages, id)->handle, rest = page->size - part->to;
+    const uint32_t old = page_entry(pages, id)->handle, rest = page->size - part->to;
     const uint32_t size = part->from + part->size + rest;
 
     if (size == page->size) { /* same size: overwrite in place */
@@ -141,7 +141,7 @@ static void free_long_bytes(struct pages *pages, const struct page *page)
 void page_free(struct pages *pages, uint32_t id)
 {
     free_long_bytes(pages, page_at(pages, id));
-    free_block(pages, page_place(pages, id)->handle);
+    free_block(pages, page_entry(pages, id)->handle);
     give_id_back(pages, id);
 }
 
@@ -150,10 +150,10 @@ void pages_init(struct pages *pages, const struct kv_allocator *allocator, const
     *pages = (struct pages){
         .memory.allocator = *allocator,
         .size_max = PAGE_SIZE_MAX,
-        .hash = hash_key_derive(hash_key, 4),
+        .hash = siphash_key_derive(hash_key, 4),
     };
     /* A factor of 5 modulo 8 has the longest cycle of powers modulo 2^64. */
-    pages->factor = (hash_key_derive(hash_key, 5).k0 & ~UINT64_C(7)) | 5;
+    pages->factor = (siphash_key_derive(hash_key, 5).k0 & ~UINT64_C(7)) | 5;
     slab_init(&pages->slab);
     array_init(&pages->chunks, sizeof(struct page_chunk));
 }
@@ -165,9 +165,9 @@ uint32_t pages_release(struct pages *pages, uint32_t blocks)
         const struct page_chunk *last = array_at(&pages->chunks, pages->chunks.count - 1);
         const uint32_t first = (pages->chunks.count - 1) * PAGE_CHUNK_IDS + 1;
         for (uint32_t i = 0; last->used > 0 && blocks > 0; i++) {
-            if (last->places[i].holders == NO_PAGE)
+            if (last->entries[i].references == NO_PAGE)
                 continue;
-            free_long_bytes(pages, last->places[i].page);
+            free_long_bytes(pages, last->entries[i].page);
             give_id_back(pages, first + i);
             blocks--;
         }
@@ -183,19 +183,19 @@ uint32_t pages_release(struct pages *pages, uint32_t blocks)
 
 void page_hold(struct pages *pages, uint32_t id)
 {
-    page_place(pages, id)->holders++;
+    page_entry(pages, id)->references++;
     pages->shared++;
 }
 
 void page_drop(struct pages *pages, uint32_t id)
 {
-    struct page_place *place = page_place(pages, id);
-    assert(place->holders > 0 && place->holders != NO_PAGE);
-    if (place->holders > 1) {
-        place->holders--;
+    struct page_entry *entry = page_entry(pages, id);
+    assert(entry->references > 0 && entry->references != NO_PAGE);
+    if (entry->references > 1) {
+        entry->references--;
         pages->shared--;
     } else {
-        place->holders = pages->dropped;
+        entry->references = pages->dropped;
         pages->dropped = id;
     }
 }
@@ -227,7 +227,7 @@ static void each_inner(struct pages *pages, const struct page *page, visit *each
 
 struct page *page_own(struct pages *pages, uint32_t *id)
 {
-    if (page_place(pages, *id)->holders > 1) {
+    if (page_entry(pages, *id)->references > 1) {
         const struct page *shared = page_at(pages, *id);
         uint32_t copied = page_new(pages, shared->level, shared->size);
         struct page *copy = page_at(pages, copied);
@@ -246,7 +246,7 @@ bool pages_give_back(struct pages *pages, uint32_t count)
     const uint64_t before = pages->memory.bytes;
     for (; pages->dropped != 0 && count > 0; count--) {
         uint32_t id = pages->dropped;
-        pages->dropped = page_place(pages, id)->holders;
+        pages->dropped = page_entry(pages, id)->references;
         each_inner(pages, page_at(pages, id), page_drop);
         page_free(pages, id);
     }
@@ -288,7 +288,7 @@ uint64_t string_hash(const struct pages *pages, const uint8_t *encoded)
         return long_string(pages, encoded)->hash;
     struct kv_argument string;
     string_read(pages, encoded, &string);
-    return hash_bytes(&pages->hash, string.bytes, string.size);
+    return siphash_bytes(&pages->hash, string.bytes, string.size);
 }
 
 static uint32_t write_short(const struct kv_argument *string, uint8_t *encoded)
@@ -319,7 +319,7 @@ uint32_t string_write(struct pages *pages, const struct kv_argument *string, uin
     uint32_t id = page_new(pages, PAGE_OF_STRING, (uint32_t)size);
     struct long_string *copy = (struct long_string *)(void *)page_at(pages, id)->content;
     copy->size = string->size;
-    copy->hash = hash_bytes(&pages->hash, string->bytes, string->size);
+    copy->hash = siphash_bytes(&pages->hash, string->bytes, string->size);
     uint8_t *bytes = copy->bytes;
     if (!is_here) {
         bytes = (uint8_t *)memory_alloc(&pages->memory, string->size);

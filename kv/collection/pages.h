@@ -42,10 +42,10 @@ struct pages {
     /* An estimate of the memory in dropped pages and their descendants. It is too high if some of
      * those are still referenced elsewhere. */
     uint64_t dropped_bytes;
-    uint64_t shared;      /* references beyond the first, summed over all pages */
-    uint32_t size_max;    /* PAGE_SIZE_MAX; tests make it smaller */
-    struct hash_key hash; /* the key for hashing strings */
-    uint64_t factor;      /* the base of a list's polynomial digest (tree.h) */
+    uint64_t shared;         /* references beyond the first, summed over all pages */
+    uint32_t size_max;       /* PAGE_SIZE_MAX; tests make it smaller */
+    struct siphash_key hash; /* the key for hashing strings */
+    uint64_t factor;         /* the base of a list's polynomial digest (tree.h) */
 };
 
 /* `hash_key`: the cluster's hash key, as for kv_new(). */
@@ -88,32 +88,32 @@ struct page {
 
 /* An entry in the table of page ids. Two free lists are linked through fields that are unused at
  * the time. */
-struct page_place {
+struct page_entry {
     struct page *page;
-    uint32_t handle;  /* the page's slab block; if the id is unused, the next unused one */
-    uint32_t holders; /* reference count; in the list of dropped pages, the next id */
+    uint32_t handle;     /* the page's slab block; if the id is unused, the next unused one */
+    uint32_t references; /* reference count; in the list of dropped pages, the next id */
 };
 
 /* The table of ids is allocated in chunks, each only while one of its ids is in use. So the table
  * shrinks when collections are deleted, although ids never change. */
 #define PAGE_CHUNK_IDS 128u
 struct page_chunk {
-    struct page_place *places; /* PAGE_CHUNK_IDS of them; NULL if no id is in use */
-    uint32_t next_open;        /* 1 + the number of the next chunk with an unused id; or 0 */
-    uint8_t used, unused;      /* how many ids are in use; the first unused one */
+    struct page_entry *entries; /* PAGE_CHUNK_IDS of them; NULL if no id is in use */
+    uint32_t next_open;         /* 1 + the number of the next chunk with an unused id; or 0 */
+    uint8_t used, unused;       /* how many ids are in use; the first unused one */
 };
 
-static inline struct page_place *page_place(const struct pages *pages, uint32_t id)
+static inline struct page_entry *page_entry(const struct pages *pages, uint32_t id)
 {
     const struct page_chunk *chunk = array_at(&pages->chunks, (id - 1) / PAGE_CHUNK_IDS);
 
-    return &chunk->places[(id - 1) % PAGE_CHUNK_IDS];
+    return &chunk->entries[(id - 1) % PAGE_CHUNK_IDS];
 }
 
 /* The pointer is valid until any page is freed or resized. */
 static inline struct page *page_at(const struct pages *pages, uint32_t id)
 {
-    return page_place(pages, id)->page;
+    return page_entry(pages, id)->page;
 }
 /* Allocates a page with one reference and uninitialized content. Returns its id. */
 uint32_t page_new(struct pages *pages, uint8_t level, uint32_t size);

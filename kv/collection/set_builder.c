@@ -67,24 +67,25 @@ void keyed_sort(const struct tree *tree, struct keyed *elements, uint32_t count,
 
 /* -- Collecting -------------------------------------------------------------------------------- */
 
-void members_start(struct members *members, struct pages *pages, enum kv_type type,
-                   const struct members_room *room)
+void set_builder_start(struct set_builder *builder, struct pages *pages, enum kv_type type,
+                       const struct set_builder_limits *limits)
 {
-    assert(room->count < UINT32_MAX);
-    const size_t lists = ((size_t)room->count + 1) * 2 * sizeof(struct keyed);
-    *members = (struct members){ .pages = pages, .type = type, .room = lists + room->bytes };
-    members->list = (struct keyed *)memory_alloc(&pages->memory, members->room);
-    members->spare = members->list + room->count + 1;
-    members->end = (uint8_t *)members->list + lists;
+    assert(limits->count < UINT32_MAX);
+    const size_t lists = ((size_t)limits->count + 1) * 2 * sizeof(struct keyed);
+    *builder = (struct set_builder){ .pages = pages, .type = type, .size = lists + limits->bytes };
+    builder->list = (struct keyed *)memory_alloc(&pages->memory, builder->size);
+    builder->spare = builder->list + limits->count + 1;
+    builder->end = (uint8_t *)builder->list + lists;
 }
 
-void members_add(struct members *members, const struct element *member)
+void set_builder_add(struct set_builder *builder, const struct element *member)
 {
-    const uint64_t key = hash_bytes(&members->pages->hash, member->name.bytes, member->name.size);
-    members->list[members->count++] = (struct keyed){ key, members->end };
-    element_encode(members->type, member, members->end);
-    members->end += element_size(members->type, member);
-    assert(members->end <= (uint8_t *)members->list + members->room);
+    const uint64_t key =
+        siphash_bytes(&builder->pages->hash, member->name.bytes, member->name.size);
+    builder->list[builder->count++] = (struct keyed){ key, builder->end };
+    element_encode(builder->type, member, builder->end);
+    builder->end += element_size(builder->type, member);
+    assert(builder->end <= (uint8_t *)builder->list + builder->size);
 }
 
 /* -- Making the set ---------------------------------------------------------------------------- */
@@ -106,99 +107,99 @@ double score_join(enum kv_aggregate how, double a, double b)
 
 /* The i-th member in packed form. Sorted members are scattered in memory, so a later one is
  * prefetched. */
-static uint8_t *packed_at(const struct members *members, uint32_t i)
+static uint8_t *packed_at(const struct set_builder *builder, uint32_t i)
 {
-    memory_step_bytes(&members->pages->memory, string_size(members->list[i].packed));
-    if (i + AHEAD < members->count)
-        __builtin_prefetch(members->list[i + AHEAD].packed);
-    return members->list[i].packed;
+    memory_step_bytes(&builder->pages->memory, string_size(builder->list[i].packed));
+    if (i + AHEAD < builder->count)
+        __builtin_prefetch(builder->list[i + AHEAD].packed);
+    return builder->list[i].packed;
 }
 
-static uint32_t read(const struct members *members, uint32_t i, struct element *member)
+static uint32_t read(const struct set_builder *builder, uint32_t i, struct element *member)
 {
-    return element_decode(members->type, packed_at(members, i), members->room, member);
+    return element_decode(builder->type, packed_at(builder, i), builder->size, member);
 }
 
 /* Merges adjacent members with the same name: in a sorted set their scores are aggregated, in a set
  * the first is kept. Returns the packed size of those that are left. */
-static uint64_t join(struct members *members, enum kv_aggregate how)
+static uint64_t join(struct set_builder *builder, enum kv_aggregate how)
 {
     struct element last = { .score = 0 }, next;
     uint64_t size = 0;
     uint32_t kept = 0;
 
-    for (uint32_t i = 0; i < members->count; i++) {
-        const uint32_t here = read(members, i, &next);
-        if (kept == 0 || members->list[i].key != members->list[kept - 1].key ||
+    for (uint32_t i = 0; i < builder->count; i++) {
+        const uint32_t here = read(builder, i, &next);
+        if (kept == 0 || builder->list[i].key != builder->list[kept - 1].key ||
             tree_compare_names(&last.name, &next.name) != 0) {
-            members->list[kept++] = members->list[i];
+            builder->list[kept++] = builder->list[i];
             last = next;
             size += here;
-        } else if (members->type == KV_TYPE_ZSET) {
+        } else if (builder->type == KV_TYPE_ZSET) {
             last.score = score_join(how, last.score, next.score);
-            element_encode(members->type, &last, members->list[i].packed);
+            element_encode(builder->type, &last, builder->list[i].packed);
             last.name = next.name;
-            members->list[kept - 1] = members->list[i];
+            builder->list[kept - 1] = builder->list[i];
         }
     }
-    members->count = kept;
+    builder->count = kept;
     return size;
 }
 
 /* Builds a small, packed set. Members are inserted in their order of arrival, which such a set
  * keeps. */
-static void put_each(struct members *members, struct collection *set)
+static void put_each(struct set_builder *builder, struct collection *set)
 {
     struct element member;
 
-    for (uint32_t i = 0; i < members->count; i++)
-        members->list[i].key = (uintptr_t)members->list[i].packed;
-    keyed_sort(&set->elements, members->list, members->count, members->spare);
-    for (uint32_t i = 0; i < members->count; i++) {
-        (void)read(members, i, &member);
+    for (uint32_t i = 0; i < builder->count; i++)
+        builder->list[i].key = (uintptr_t)builder->list[i].packed;
+    keyed_sort(&set->elements, builder->list, builder->count, builder->spare);
+    for (uint32_t i = 0; i < builder->count; i++) {
+        (void)read(builder, i, &member);
         (void)collection_put(set, &member);
     }
 }
 
-static void fill(const struct members *members, struct tree *tree)
+static void fill(const struct set_builder *builder, struct tree *tree)
 {
     struct tree_tail tail = { .size = 0 };
     struct kv_argument strings[2];
 
-    for (uint32_t i = 0; i < members->count; i++) {
-        (void)tree_read(tree, packed_at(members, i), strings);
+    for (uint32_t i = 0; i < builder->count; i++) {
+        (void)tree_read(tree, packed_at(builder, i), strings);
         (void)tree_append(tree, &tail, strings);
     }
     tree_append_rest(tree, &tail);
 }
 
-static void sort_by_score(struct members *members, const struct tree *tree)
+static void sort_by_score(struct set_builder *builder, const struct tree *tree)
 {
     struct kv_argument strings[2];
 
-    for (uint32_t i = 0; i < members->count; i++) {
-        (void)tree_read(tree, packed_at(members, i), strings);
-        members->list[i].key = bytes_load(strings[1].bytes, 8);
+    for (uint32_t i = 0; i < builder->count; i++) {
+        (void)tree_read(tree, packed_at(builder, i), strings);
+        builder->list[i].key = bytes_load(strings[1].bytes, 8);
     }
-    keyed_sort(tree, members->list, members->count, members->spare);
+    keyed_sort(tree, builder->list, builder->count, builder->spare);
 }
 
-void members_end(struct members *members, enum kv_aggregate how, struct collection *set)
+void set_builder_end(struct set_builder *builder, enum kv_aggregate how, struct collection *set)
 {
-    const bool is_sorted = members->type == KV_TYPE_ZSET;
+    const bool is_sorted = builder->type == KV_TYPE_ZSET;
 
-    collection_open(set, members->pages,
-                    &(struct collection_value){ members->type, false, (const uint8_t *)"", 0 });
-    keyed_sort(&set->elements, members->list, members->count, members->spare);
-    if (join(members, how) <= COLLECTION_PACKED_MAX) {
-        put_each(members, set);
+    collection_open(set, builder->pages,
+                    &(struct collection_value){ builder->type, false, (const uint8_t *)"", 0 });
+    keyed_sort(&set->elements, builder->list, builder->count, builder->spare);
+    if (join(builder, how) <= COLLECTION_PACKED_MAX) {
+        put_each(builder, set);
     } else {
         set->is_large = true;
-        fill(members, is_sorted ? &set->index : &set->elements);
+        fill(builder, is_sorted ? &set->index : &set->elements);
         if (is_sorted) {
-            sort_by_score(members, &set->elements);
-            fill(members, &set->elements);
+            sort_by_score(builder, &set->elements);
+            fill(builder, &set->elements);
         }
     }
-    memory_release(&members->pages->memory, members->list, members->room);
+    memory_release(&builder->pages->memory, builder->list, builder->size);
 }

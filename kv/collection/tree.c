@@ -38,7 +38,7 @@ uint64_t tree_name_key(const struct tree *tree, const struct kv_argument *name)
 {
     uint8_t first[8] = { 0 };
     if (tree->order == BY_NAME)
-        return hash_bytes(&tree->pages->hash, name->bytes, name->size);
+        return siphash_bytes(&tree->pages->hash, name->bytes, name->size);
     if (name->size < 8)
         memcpy(first, name->bytes, name->size);
     return __builtin_bswap64(bytes_load(name->size < 8 ? first : name->bytes, 8));
@@ -69,12 +69,12 @@ int tree_compare_names(const struct kv_argument *a, const struct kv_argument *b)
  * trees. */
 static uint64_t power_of(const struct tree *tree, const struct branch *branch)
 {
-    return tree->order == BY_PLACE ? branch->key : 1;
+    return tree->order == BY_RANK ? branch->key : 1;
 }
 
 static struct branch no_elements(const struct tree *tree)
 {
-    return (struct branch){ .key = tree->order == BY_PLACE };
+    return (struct branch){ .key = tree->order == BY_RANK };
 }
 
 void tree_empty(struct tree *tree)
@@ -92,7 +92,7 @@ static struct branch sum_of(const struct tree *tree, const struct branch *left,
         .page = left->page,
         .count = left->count + right->count,
         .bytes = left->bytes + right->bytes,
-        .key = tree->order == BY_PLACE ? power * right->key : first,
+        .key = tree->order == BY_RANK ? power * right->key : first,
         .digest = left->digest + power * right->digest,
     };
 }
@@ -131,7 +131,7 @@ enum side { AT_LEFT, INSIDE, AT_RIGHT };
 static void exchange(const struct tree *tree, struct branch *sum, enum side side,
                      const struct branch *gone, const struct branch *come)
 {
-    if (tree->order != BY_PLACE) {
+    if (tree->order != BY_RANK) {
         sum->count += come->count - gone->count;
         sum->bytes += come->bytes - gone->bytes;
         sum->digest += come->digest - gone->digest;
@@ -166,9 +166,9 @@ static uint32_t sum_of_element(const struct tree *tree, const uint8_t *bytes, st
         sum->digest = 0;
     } else if (tree->strings == 2) {
         uint64_t value = string_hash(tree->pages, bytes + string_size(bytes));
-        sum->digest = hash_words(&tree->pages->hash, (uint64_t[]){ name, value }, 2);
+        sum->digest = siphash_words(&tree->pages->hash, (uint64_t[]){ name, value }, 2);
     }
-    if (tree->order == BY_PLACE)
+    if (tree->order == BY_RANK)
         sum->key = tree->pages->factor;
     else
         sum->key = tree->order == BY_NAME ? name : key_of(tree, bytes);
@@ -201,7 +201,7 @@ static void sum_up(const struct tree *tree, struct branch *self, enum side side,
     const struct branch none = no_elements(tree);
     if (rest->page != 0)
         *rest = sum_of_page(tree, rest->page);
-    if (tree->order == BY_PLACE && side == INSIDE) {
+    if (tree->order == BY_RANK && side == INSIDE) {
         *self = sum_of_page(tree, self->page);
         return;
     }
@@ -538,12 +538,12 @@ void tree_replace(struct tree *tree, uint32_t from, uint32_t removed,
                   const struct tree_element *element)
 {
     const enum side side = side_of(&tree->root, from, removed);
-    struct added room;
-    const struct added *added = as_added(element, &room);
+    struct added buffer;
+    const struct added *added = as_added(element, &buffer);
 
     if (side != INSIDE && removed <= 1 && tree->root.page != 0) {
         const struct tree_spot spot = end_of(tree, side, removed == 0);
-        const bool is_first = spot.offset == 0 && tree->order != BY_PLACE;
+        const bool is_first = spot.offset == 0 && tree->order != BY_RANK;
         if (change_leaf(tree, &spot, is_first ? AT_LEFT : side, removed == 1, added))
             return;
     }
@@ -553,12 +553,12 @@ void tree_replace(struct tree *tree, uint32_t from, uint32_t removed,
 void tree_replace_at(struct tree *tree, const struct tree_spot *spot, bool removes,
                      const struct tree_element *element)
 {
-    struct added room;
-    const struct added *added = as_added(element, &room);
+    struct added buffer;
+    const struct added *added = as_added(element, &buffer);
 
-    assert(tree->order != BY_PLACE);
+    assert(tree->order != BY_RANK);
     if (!change_leaf(tree, spot, spot->offset == 0 ? AT_LEFT : INSIDE, removes, added))
-        change_tree(tree, tree_place(tree, spot), removes, added);
+        change_tree(tree, tree_rank(tree, spot), removes, added);
 }
 
 bool tree_set_value(struct tree *tree, const uint8_t *found, const struct kv_argument *value)
@@ -575,7 +575,7 @@ bool tree_set_value(struct tree *tree, const uint8_t *found, const struct kv_arg
 
 static uint64_t key_of_strings(const struct tree *tree, const struct kv_argument *strings)
 {
-    if (tree->order == BY_PLACE)
+    if (tree->order == BY_RANK)
         return 0;
     return tree->order == BY_SCORE ? bytes_load(strings[1].bytes, 8)
                                    : tree_name_key(tree, &strings[0]);
@@ -586,8 +586,8 @@ static bool is_next(const struct tree *tree, const struct tree_tail *tail, uint6
                     const struct kv_argument *name)
 {
     struct kv_argument last;
-    if (tree->order == BY_PLACE || !tail->has_last || key != tail->key)
-        return tree->order == BY_PLACE || !tail->has_last || key > tail->key;
+    if (tree->order == BY_RANK || !tail->has_last || key != tail->key)
+        return tree->order == BY_RANK || !tail->has_last || key > tail->key;
     string_read(tree->pages, tail->bytes + tail->last, &last);
     return tree_compare_names(&last, name) < 0;
 }
@@ -624,15 +624,15 @@ bool tree_append(struct tree *tree, struct tree_tail *tail, const struct kv_argu
 
 /* Finds a leaf by rank. Counts from the nearer end of each page, since queues and streams are read
  * at both ends. */
-struct tree_leaf tree_leaf(const struct tree *tree, uint32_t place)
+struct tree_leaf tree_leaf(const struct tree *tree, uint32_t rank)
 {
-    assert(place < tree->root.count);
+    assert(rank < tree->root.count);
     const struct branch *branch = &tree->root;
     const struct page *page = page_at(tree->pages, branch->page);
     struct tree_leaf leaf = { .first = 0 };
     for (; page->level > 0; page = page_at(tree->pages, branch->page)) {
-        if (place - leaf.first < branch->count / 2) {
-            for (branch = branch_at(page, 0); place - leaf.first >= branch->count; branch++) {
+        if (rank - leaf.first < branch->count / 2) {
+            for (branch = branch_at(page, 0); rank - leaf.first >= branch->count; branch++) {
                 leaf.first += branch->count;
                 leaf.before += branch->bytes;
             }
@@ -640,7 +640,7 @@ struct tree_leaf tree_leaf(const struct tree *tree, uint32_t place)
         }
         leaf.first += branch->count;
         leaf.before += branch->bytes;
-        for (branch = branch_at(page, last_branch(page) + 1); leaf.first > place;) {
+        for (branch = branch_at(page, last_branch(page) + 1); leaf.first > rank;) {
             branch--;
             leaf.first -= branch->count;
             leaf.before -= branch->bytes;
@@ -651,10 +651,10 @@ struct tree_leaf tree_leaf(const struct tree *tree, uint32_t place)
     return leaf;
 }
 
-const uint8_t *tree_at(const struct tree *tree, uint32_t place)
+const uint8_t *tree_at(const struct tree *tree, uint32_t rank)
 {
-    const struct tree_leaf leaf = tree_leaf(tree, place);
-    return leaf.bytes + size_of_first(tree, leaf.bytes, place - leaf.first);
+    const struct tree_leaf leaf = tree_leaf(tree, rank);
+    return leaf.bytes + size_of_first(tree, leaf.bytes, rank - leaf.first);
 }
 
 uint32_t tree_offsets(const struct tree *tree, const uint8_t *bytes, uint32_t size,
@@ -799,18 +799,18 @@ const uint8_t *tree_find(const struct tree *tree, const struct tree_point *point
     return tree_find_in(tree, page->content, page->size, point, spot);
 }
 
-uint32_t tree_place(const struct tree *tree, const struct tree_spot *spot)
+uint32_t tree_rank(const struct tree *tree, const struct tree_spot *spot)
 {
-    uint32_t place = spot->passed;
+    uint32_t rank = spot->passed;
 
     if (tree->root.page == 0)
-        return place;
+        return rank;
     const struct page *page = page_at(tree->pages, tree->root.page);
     while (page->level > 0) {
         const uint32_t step = spot->steps[page->level];
         for (uint32_t i = 0; i < step; i++)
-            place += branch_at(page, i)->count;
+            rank += branch_at(page, i)->count;
         page = page_at(tree->pages, branch_at(page, step)->page);
     }
-    return place;
+    return rank;
 }

@@ -4,7 +4,7 @@
  * Elements have ranks, from 0 on. Trees with an order also find the position of a name. An element
  * is one or two strings: its name, and a value.
  *
- *     BY_PLACE   as the caller puts them
+ *     BY_RANK   as the caller puts them
  *     BY_NAME    by the hash of the name, then by its bytes
  *     BY_SCORE   by the value, which is a number of 8 bytes, then by the bytes of the name
  *     BY_BYTES   by the bytes of the name
@@ -15,8 +15,8 @@
  *     count    elements
  *     bytes    their size in packed form
  *     key      of the first element: the hash, the number or the first 8 bytes by which it is ordered
- *     digest   of their content and, BY_PLACE, their order. It does not depend on the borders of
- *              pages: a sum of hashes; BY_PLACE, that of the i-th times the i-th power of a secret
+ *     digest   of their content and, BY_RANK, their order. It does not depend on the borders of
+ *              pages: a sum of hashes; BY_RANK, that of the i-th times the i-th power of a secret
  *              odd number. There `key` is the power that the next element would have
  *
  * A page that overflows is split in two halves, except for what is added at either end of the
@@ -26,7 +26,7 @@
 
 #include "kv/collection/pages.h"
 
-enum tree_order { BY_PLACE, BY_NAME, BY_SCORE, BY_BYTES };
+enum tree_order { BY_RANK, BY_NAME, BY_SCORE, BY_BYTES };
 
 struct tree {
     struct pages *pages;
@@ -111,7 +111,7 @@ const uint8_t *tree_find(const struct tree *tree, const struct tree_point *point
 const uint8_t *tree_find_in(const struct tree *tree, const uint8_t *bytes, uint32_t size,
                             const struct tree_point *point, struct tree_spot *spot);
 /* The rank of a position: the number of elements before it. */
-uint32_t tree_place(const struct tree *tree, const struct tree_spot *spot);
+uint32_t tree_rank(const struct tree *tree, const struct tree_spot *spot);
 
 /* The leaf with the element at `place`, which must exist. */
 struct tree_leaf {
@@ -120,10 +120,10 @@ struct tree_leaf {
     uint32_t first;  /* the rank of its first element */
     uint64_t before; /* the packed size of all elements in earlier leaves */
 };
-struct tree_leaf tree_leaf(const struct tree *tree, uint32_t place);
+struct tree_leaf tree_leaf(const struct tree *tree, uint32_t rank);
 
 /* The encoded element at `rank`. */
-const uint8_t *tree_at(const struct tree *tree, uint32_t place);
+const uint8_t *tree_at(const struct tree *tree, uint32_t rank);
 
 /* Where each of the elements in `bytes` begins: those of a leaf, or packed ones. Returns their
  * number, at most PAGE_SIZE_MAX. */

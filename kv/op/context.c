@@ -65,7 +65,7 @@ void op_reply_value(const struct op_context *ctx, const struct kv_item *item)
         .type = KV_REPLY_BYTES,
         .bytes = item->value,
         .size = item->value_size,
-        .keeper = item->keeper,
+        .reference = item->reference,
     };
     op_reply(ctx, &reply);
 }
@@ -205,7 +205,7 @@ void op_write_copy(struct kv *kv, struct place *place, const struct kv_item *fro
     item.value = value;
     item.version = ++kv->store->last_version;
     item.expires_ms = expires_ms;
-    item.in_parts = false;
+    item.is_chunk_hashed = false;
     kv_write_item(kv, place, &item);
     op_scratch_release(kv, value, from->value_size);
 }
@@ -242,7 +242,7 @@ uint32_t op_write_part(struct kv *kv, const struct op_context *ctx, struct found
     const uint32_t old_size = old->item.value_size;
     uint64_t size = offset + bytes->size > old_size ? offset + bytes->size : old_size;
 
-    if (op_has(ctx, KV_IN_PARTS) && old_size > PART_SIZE) {
+    if (op_has(ctx, KV_IN_PARTS) && old_size > CHUNK_HASH_BYTES) {
         const struct item_change value = { bytes->bytes, offset, bytes->size, (uint32_t)size };
         change_in_place(kv, old, &value, old->item.expires_ms);
         return (uint32_t)size;
@@ -264,7 +264,7 @@ void op_write_expiry(struct kv *kv, struct found *found, uint64_t expires_ms)
 {
     const struct item_change same = { .value_size = found->item.value_size };
 
-    if (found->item.value_size > PART_SIZE)
+    if (found->item.value_size > CHUNK_HASH_BYTES)
         change_in_place(kv, found, &same, expires_ms);
     else
         op_write_copy(kv, &found->place, &found->item, expires_ms);

@@ -517,7 +517,7 @@ struct kv_reply {
     int64_t number;
     const uint8_t *bytes; /* valid during tell(); a value of the store until the store changes */
     uint32_t size;
-    void *keeper; /* of a value: see struct kv_value */
+    void *reference; /* of a value: see struct kv_value */
 };
 
 /* Receives the answer, piece by piece. Must not call the store. */

@@ -6,7 +6,7 @@
 /* The expiry of a tombstone: the overlay's own store has a missing key as one that expired long
  * ago. So that store has every key that an op has named, and each key is looked up in the real
  * store only once. */
-#define LONG_DEAD_MS 1
+#define TOMBSTONE_MS 1
 
 /* -- Life -------------------------------------------------------------------------------------- */
 
@@ -18,9 +18,9 @@ static void *keep(void *context, const uint8_t *bytes, size_t size)
     return (void *)(uintptr_t)bytes;
 }
 
-static void let_go(void *context, void *keeper)
+static void unreference(void *context, void *reference)
 {
-    (void)context, (void)keeper;
+    (void)context, (void)reference;
 }
 
 struct kv_overlay *kv_overlay_new(const struct kv_allocator *allocator, const uint8_t *hash_key)
@@ -32,7 +32,7 @@ struct kv_overlay *kv_overlay_new(const struct kv_allocator *allocator, const ui
     memset(overlay, 0, sizeof *overlay);
     overlay->allocator = *allocator;
     keeping.keep = keep;
-    keeping.let_go = let_go;
+    keeping.unreference = unreference;
     keeping.kept_bytes_min = SLAB_BLOCK_MAX + 1;
     overlay->own = kv_new(&keeping, hash_key);
     return overlay;
@@ -62,7 +62,7 @@ void kv_overlay_begin(struct kv_overlay *overlay, const struct kv *kv, uint64_t 
     struct store *own = overlay->own->store;
     const struct store *store = kv->store;
 
-    assert(!overlay->has_begun && clock_ms >= LONG_DEAD_MS);
+    assert(!overlay->has_begun && clock_ms >= TOMBSTONE_MS);
     overlay->has_begun = true;
     overlay->pages_bytes = pages_held_bytes(kv->items.pages);
     for (uint32_t i = 0; i < KV_DATABASES; i++) {
@@ -120,7 +120,7 @@ static void note_key(struct overlay_part *part, const struct kv_argument *key, b
             .key_size = key->size,
             .value = (const uint8_t *)"",
             .version = 1,
-            .expires_ms = LONG_DEAD_MS,
+            .expires_ms = TOMBSTONE_MS,
         };
     const struct collection_value value = kv_collection_of(&found.item);
     collection_hold(part->own->items.pages, &value);

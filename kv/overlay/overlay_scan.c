@@ -48,39 +48,39 @@ struct merge {
     const struct kv_listener *listener;
     struct glob glob;
     bool has_pattern;
-    int pieces; /* elements of the store's reply so far */
+    int elements; /* elements of the store's reply so far */
     uint32_t found_count;
     int64_t new_count;
     struct kv_argument found[SCAN_KEYS_MAX + SCAN_BUCKET_KEYS_MAX];
 };
 
-static void tell(const struct merge *merge, const struct kv_reply *piece)
+static void reply(const struct merge *merge, const struct kv_reply *element)
 {
-    merge->listener->tell(merge->listener->context, piece);
+    merge->listener->tell(merge->listener->context, element);
 }
 
 /* Receives the store's reply to SCAN, element by element: an array, the cursor, an array, and the
  * keys. Or a single error. */
-static void on_piece(void *context, const struct kv_reply *piece)
+static void on_element(void *context, const struct kv_reply *element)
 {
     struct merge *merge = (struct merge *)context;
-    int i = merge->pieces++;
+    int i = merge->elements++;
 
     if (i < 2)
-        tell(merge, piece);
-    if (i <= 2 || is_removed(merge->overlay, merge->op, piece))
+        reply(merge, element);
+    if (i <= 2 || is_removed(merge->overlay, merge->op, element))
         return;
     assert(merge->found_count < sizeof merge->found / sizeof merge->found[0]);
-    merge->found[merge->found_count++] = (struct kv_argument){ piece->bytes, piece->size };
+    merge->found[merge->found_count++] = (struct kv_argument){ element->bytes, element->size };
 }
 
-static void tell_key(const struct merge *merge, const struct kv_argument *key)
+static void reply_key(const struct merge *merge, const struct kv_argument *key)
 {
-    const struct kv_reply piece = { .type = KV_REPLY_BYTES,
-                                    .bytes = key->bytes,
-                                    .size = key->size };
+    const struct kv_reply element = { .type = KV_REPLY_BYTES,
+                                      .bytes = key->bytes,
+                                      .size = key->size };
 
-    tell(merge, &piece);
+    reply(merge, &element);
 }
 
 static bool is_new(struct merge *merge, const struct kv_argument *key, const struct kv_value *value)
@@ -106,14 +106,14 @@ static void count_new(void *context, const uint8_t *key, size_t key_size,
     merge->new_count += is_new(merge, &argument, value);
 }
 
-static void tell_new(void *context, const uint8_t *key, size_t key_size,
-                     const struct kv_value *value)
+static void reply_new(void *context, const uint8_t *key, size_t key_size,
+                      const struct kv_value *value)
 {
     struct merge *merge = (struct merge *)context;
     const struct kv_argument argument = { key, (uint32_t)key_size };
 
     if (is_new(merge, &argument, value))
-        tell_key(merge, &argument);
+        reply_key(merge, &argument);
 }
 
 /* Whether the overlay has the same keys as the store. */
@@ -138,22 +138,22 @@ static void scan(const struct overlay_part *overlay, const struct kv_op *op,
     merge.op = op;
     merge.listener = listener;
     merge.has_pattern = kv_op_next(op, &offset, &pattern);
-    merge.pieces = 0;
+    merge.elements = 0;
     merge.found_count = 0;
     merge.new_count = 0;
     kv_ask(overlay->kv, op, overlay->own->store->clock_ms,
-           &(struct kv_listener){ on_piece, &merge });
-    if (merge.pieces == 1)
+           &(struct kv_listener){ on_element, &merge });
+    if (merge.elements == 1)
         return; /* the reply was an error */
     merge.glob = (struct glob){ pattern.bytes, pattern.size, FIND_STEPS_MAX };
     if (has_new)
         each_own_key(overlay, count_new, &merge);
-    tell(&merge, &(struct kv_reply){ .type = KV_REPLY_ARRAY,
-                                     .number = merge.found_count + merge.new_count });
+    reply(&merge, &(struct kv_reply){ .type = KV_REPLY_ARRAY,
+                                      .number = merge.found_count + merge.new_count });
     for (uint32_t i = 0; i < merge.found_count; i++)
-        tell_key(&merge, &merge.found[i]);
+        reply_key(&merge, &merge.found[i]);
     if (has_new)
-        each_own_key(overlay, tell_new, &merge);
+        each_own_key(overlay, reply_new, &merge);
 }
 
 /* -- DBSIZE and RANDOMKEY ---------------------------------------------------------------------- */
@@ -180,13 +180,13 @@ struct choice {
     bool is_made;
 };
 
-static void on_random(void *context, const struct kv_reply *piece)
+static void on_random(void *context, const struct kv_reply *element)
 {
     struct choice *choice = (struct choice *)context;
 
-    if (piece->type != KV_REPLY_BYTES || is_removed(choice->overlay, choice->ctx->op, piece))
+    if (element->type != KV_REPLY_BYTES || is_removed(choice->overlay, choice->ctx->op, element))
         return;
-    op_reply(choice->ctx, piece);
+    op_reply(choice->ctx, element);
     choice->is_made = true;
 }
 

@@ -35,85 +35,84 @@ static uint32_t size_of(uint32_t key_size)
     return (uint32_t)sizeof(struct head) + ((key_size + 7) & ~7u);
 }
 
-static struct change_block *block_at(const struct changes *changes, uint32_t i)
+static struct change_block *block_at(const struct change_feed *feed, uint32_t i)
 {
-    return changes->blocks[(changes->first + i) % changes->capacity];
+    return feed->blocks[(feed->first + i) % feed->capacity];
 }
 
-void changes_init(struct changes *changes, const struct kv_allocator *allocator)
+void change_feed_init(struct change_feed *feed, const struct kv_allocator *allocator)
 {
-    *changes = (struct changes){ .memory = { .allocator = *allocator } };
+    *feed = (struct change_feed){ .memory = { .allocator = *allocator } };
 }
 
 /* -- Adding and removing ----------------------------------------------------------------------- */
 
-static void remove_oldest(struct changes *changes)
+static void remove_oldest(struct change_feed *feed)
 {
-    struct change_block *oldest = block_at(changes, 0);
+    struct change_block *oldest = block_at(feed, 0);
 
-    changes->missing = oldest->last;
-    changes->length -= oldest->length;
-    changes->first = (changes->first + 1) % changes->capacity;
-    changes->count--;
-    memory_release(&changes->memory, oldest, sizeof *oldest + oldest->size);
+    feed->missing = oldest->last;
+    feed->length -= oldest->length;
+    feed->first = (feed->first + 1) % feed->capacity;
+    feed->count--;
+    memory_release(&feed->memory, oldest, sizeof *oldest + oldest->size);
 }
 
-uint32_t changes_release(struct changes *changes, uint32_t blocks)
+uint32_t change_feed_release(struct change_feed *feed, uint32_t blocks)
 {
-    for (; blocks > 0 && changes->count > 0; blocks--)
-        remove_oldest(changes);
-    if (blocks == 0 || changes->capacity == 0)
+    for (; blocks > 0 && feed->count > 0; blocks--)
+        remove_oldest(feed);
+    if (blocks == 0 || feed->capacity == 0)
         return blocks;
-    memory_release(&changes->memory, changes->blocks, changes->capacity * sizeof *changes->blocks);
-    changes->capacity = 0;
+    memory_release(&feed->memory, feed->blocks, feed->capacity * sizeof *feed->blocks);
+    feed->capacity = 0;
     return blocks - 1;
 }
 
-static void grow_ring(struct changes *changes)
+static void grow_ring(struct change_feed *feed)
 {
-    const uint32_t capacity = changes->capacity == 0 ? BLOCKS_MIN : 2 * changes->capacity;
+    const uint32_t capacity = feed->capacity == 0 ? BLOCKS_MIN : 2 * feed->capacity;
     struct change_block **blocks =
-        (struct change_block **)memory_alloc(&changes->memory, capacity * sizeof *blocks);
+        (struct change_block **)memory_alloc(&feed->memory, capacity * sizeof *blocks);
 
-    for (uint32_t i = 0; i < changes->count; i++)
-        blocks[i] = block_at(changes, i);
-    if (changes->capacity > 0)
-        memory_release(&changes->memory, changes->blocks,
-                       changes->capacity * sizeof *changes->blocks);
-    changes->blocks = blocks;
-    changes->capacity = capacity;
-    changes->first = 0;
+    for (uint32_t i = 0; i < feed->count; i++)
+        blocks[i] = block_at(feed, i);
+    if (feed->capacity > 0)
+        memory_release(&feed->memory, feed->blocks, feed->capacity * sizeof *feed->blocks);
+    feed->blocks = blocks;
+    feed->capacity = capacity;
+    feed->first = 0;
 }
 
-static struct change_block *add_block(struct changes *changes, uint32_t size)
+static struct change_block *add_block(struct change_feed *feed, uint32_t size)
 {
     struct change_block *block;
 
     size = size > BLOCK_BYTES ? size : BLOCK_BYTES;
-    if (changes->count == changes->capacity)
-        grow_ring(changes);
-    block = (struct change_block *)memory_alloc(&changes->memory, sizeof *block + size);
+    if (feed->count == feed->capacity)
+        grow_ring(feed);
+    block = (struct change_block *)memory_alloc(&feed->memory, sizeof *block + size);
     *block = (struct change_block){ .size = size };
-    changes->blocks[(changes->first + changes->count++) % changes->capacity] = block;
+    feed->blocks[(feed->first + feed->count++) % feed->capacity] = block;
     return block;
 }
 
-void changes_add(struct changes *changes, uint64_t entry, const struct kv_event *event,
-                 uint64_t bytes_max)
+void change_feed_add(struct change_feed *feed, uint64_t entry, const struct kv_event *event,
+                     uint64_t bytes_max)
 {
     const uint32_t size = size_of(event->key.size);
-    struct change_block *block = changes->count > 0 ? block_at(changes, changes->count - 1) : NULL;
-    const bool is_first = changes->last.entry != entry;
+    struct change_block *block = feed->count > 0 ? block_at(feed, feed->count - 1) : NULL;
+    const bool is_first = feed->last.entry != entry;
 
-    assert(changes->last.entry <= entry);
+    assert(feed->last.entry <= entry);
     if (block == NULL || block->size - block->used < size)
-        block = add_block(changes, size);
-    changes->last = (struct kv_change_id){ entry, is_first ? 0 : changes->last.place + 1 };
+        block = add_block(feed, size);
+    feed->last = (struct kv_change_id){ entry, is_first ? 0 : feed->last.place + 1 };
     const struct head head = {
         .name = event->name,
         .entry = entry,
         .version = event->version,
-        .place = (uint32_t)changes->last.place,
+        .place = (uint32_t)feed->last.place,
         .key_size = (uint16_t)event->key.size,
         .database = (uint8_t)event->database,
         .type = event->type,
@@ -122,23 +121,23 @@ void changes_add(struct changes *changes, uint64_t entry, const struct kv_event 
     if (event->key.size > 0)
         memcpy(block->bytes + block->used + sizeof head, event->key.bytes, event->key.size);
     block->used += size;
-    block->last = changes->last;
+    block->last = feed->last;
     block->length++;
-    changes->length++;
-    while (changes->memory.bytes > bytes_max && changes->count > 1)
-        remove_oldest(changes);
+    feed->length++;
+    while (feed->memory.bytes > bytes_max && feed->count > 1)
+        remove_oldest(feed);
 }
 
 /* -- Reading ----------------------------------------------------------------------------------- */
 
-bool changes_next(struct changes_walk *walk, struct change *change)
+bool change_feed_next(struct change_feed_cursor *walk, struct change *change)
 {
-    const struct changes *changes = walk->changes;
+    const struct change_feed *feed = walk->feed;
     struct head head;
 
-    if (walk->block == changes->count)
+    if (walk->block == feed->count)
         return false;
-    const struct change_block *block = block_at(changes, walk->block);
+    const struct change_block *block = block_at(feed, walk->block);
     const uint8_t *bytes = block->bytes + walk->offset;
     memcpy(&head, bytes, sizeof head);
     *change = (struct change){
@@ -158,13 +157,13 @@ bool changes_next(struct changes_walk *walk, struct change *change)
 }
 
 /* Binary search for the first block that has a change after this id. */
-static uint32_t find_block(const struct changes *changes, const struct kv_change_id *after)
+static uint32_t find_block(const struct change_feed *feed, const struct kv_change_id *after)
 {
-    uint32_t from = 0, to = changes->count;
+    uint32_t from = 0, to = feed->count;
 
     while (from < to) {
         const uint32_t middle = from + (to - from) / 2;
-        if (is_before(after, &block_at(changes, middle)->last))
+        if (is_before(after, &block_at(feed, middle)->last))
             to = middle;
         else
             from = middle + 1;
@@ -172,26 +171,26 @@ static uint32_t find_block(const struct changes *changes, const struct kv_change
     return from;
 }
 
-bool changes_from(const struct changes *changes, const struct kv_change_id *after,
-                  struct changes_walk *walk)
+bool change_feed_from(const struct change_feed *feed, const struct kv_change_id *after,
+                      struct change_feed_cursor *walk)
 {
-    struct changes_walk next = { changes, find_block(changes, after), 0 };
+    struct change_feed_cursor next = { feed, find_block(feed, after), 0 };
     struct change change;
 
-    if (is_before(after, &changes->missing))
+    if (is_before(after, &feed->missing))
         return false;
     do
         *walk = next;
-    while (changes_next(&next, &change) && !is_before(after, &change.id));
+    while (change_feed_next(&next, &change) && !is_before(after, &change.id));
     return true;
 }
 
-void changes_from_last(const struct changes *changes, struct changes_walk *walk)
+void change_feed_from_last(const struct change_feed *feed, struct change_feed_cursor *walk)
 {
-    struct changes_walk next = { changes, changes->count - (changes->count > 0), 0 };
+    struct change_feed_cursor next = { feed, feed->count - (feed->count > 0), 0 };
     struct change change;
 
     do
         *walk = next;
-    while (changes_next(&next, &change) && next.block < changes->count);
+    while (change_feed_next(&next, &change) && next.block < feed->count);
 }

@@ -23,7 +23,7 @@ struct change {
     struct kv_event event;
 };
 
-struct changes {
+struct change_feed {
     struct memory memory;
     struct change_block **blocks; /* a ring, the oldest first */
     uint32_t capacity, first, count;
@@ -32,24 +32,24 @@ struct changes {
     struct kv_change_id last;
 };
 
-void changes_init(struct changes *changes, const struct kv_allocator *allocator);
+void change_feed_init(struct change_feed *feed, const struct kv_allocator *allocator);
 /* Frees the feed incrementally, like array_release(). */
-uint32_t changes_release(struct changes *changes, uint32_t blocks);
+uint32_t change_feed_release(struct change_feed *feed, uint32_t blocks);
 
 /* Adds a change that log entry `entry` has made. Then evicts the oldest blocks while the feed takes
  * more than `bytes_max`, but never the newest block. */
-void changes_add(struct changes *changes, uint64_t entry, const struct kv_event *event,
-                 uint64_t bytes_max);
+void change_feed_add(struct change_feed *feed, uint64_t entry, const struct kv_event *event,
+                     uint64_t bytes_max);
 
-/* An iterator over the change feed. changes_from() starts it after an id, changes_from_last() at
+/* An iterator over the change feed. change_feed_from() starts it after an id, change_feed_from_last() at
  * the newest change. */
-struct changes_walk {
-    const struct changes *changes;
+struct change_feed_cursor {
+    const struct change_feed *feed;
     uint32_t block, offset; /* where the next change is */
 };
 /* Returns false if changes after this id have already left the window. */
-bool changes_from(const struct changes *changes, const struct kv_change_id *after,
-                  struct changes_walk *walk);
-void changes_from_last(const struct changes *changes, struct changes_walk *walk);
-/* Reads the next change; false at the end. Its key is valid until the next changes_add(). */
-bool changes_next(struct changes_walk *walk, struct change *change);
+bool change_feed_from(const struct change_feed *feed, const struct kv_change_id *after,
+                      struct change_feed_cursor *walk);
+void change_feed_from_last(const struct change_feed *feed, struct change_feed_cursor *walk);
+/* Reads the next change; false at the end. Its key is valid until the next change_feed_add(). */
+bool change_feed_next(struct change_feed_cursor *walk, struct change *change);

@@ -11,9 +11,9 @@
 
 /* Bytes in a chunk. Only longer values are hashed in chunks, and those are always stored as long
  * items (kv/store/item.h). */
-#define PART_SIZE 1024u
+#define CHUNK_HASH_BYTES 1024u
 
 /* The sum of the hashes of all chunks that overlap [from, to); `to` may be beyond the end. For the
  * whole value, pass 0 and `size`. */
-uint64_t parts_hash(const struct hash_key *key, const uint8_t *value, size_t size, size_t from,
+uint64_t chunk_hash(const struct siphash_key *key, const uint8_t *value, size_t size, size_t from,
                     size_t to);

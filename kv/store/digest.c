@@ -2,15 +2,15 @@
 
 #include "kv/base/siphash_rounds.h"
 
-struct hash_key digest_key(const uint8_t *hash_key)
+struct siphash_key digest_key(const uint8_t *hash_key)
 {
-    return hash_key_derive(hash_key, 3);
+    return siphash_key_derive(hash_key, 3);
 }
 
 /* The digests of an item, a slot and the store hash different numbers of words, so one cannot be
  * mistaken for another. */
 
-uint64_t digest_item(const struct hash_key *key, const struct digest_item *item)
+uint64_t digest_item(const struct siphash_key *key, const struct digest_item *item)
 {
     struct sip s = sip_start(key);
     sip_word(&s, item->key_hash);
@@ -21,13 +21,13 @@ uint64_t digest_item(const struct hash_key *key, const struct digest_item *item)
     return sip_end(&s, 0, 5 * sizeof(uint64_t));
 }
 
-uint64_t digest_slot(const struct hash_key *key, uint32_t slot, uint64_t slot_digest)
+uint64_t digest_slot(const struct siphash_key *key, uint32_t slot, uint64_t slot_digest)
 {
     const uint64_t words[2] = { slot, slot_digest };
-    return hash_words(key, words, 2);
+    return siphash_words(key, words, 2);
 }
 
-uint64_t digest_whole(const struct hash_key *key, const struct digest_whole *whole)
+uint64_t digest_whole(const struct siphash_key *key, const struct digest_whole *whole)
 {
     uint64_t words[4 + 2 * KV_ALL_DATABASES] = { whole->slots[0], whole->last_version,
                                                  whole->clock_ms, (uint64_t)whole->unix_ms };
@@ -40,5 +40,5 @@ uint64_t digest_whole(const struct hash_key *key, const struct digest_whole *who
         }
     if (count == 4 && whole->unix_ms == 0)
         count = 3; /* without a Unix time, the released digest has 3 words */
-    return hash_words(key, words, count);
+    return siphash_words(key, words, count);
 }

@@ -26,9 +26,9 @@ struct digest_item {
     enum kv_type type;
 };
 
-struct hash_key digest_key(const uint8_t *hash_key);
-uint64_t digest_item(const struct hash_key *key, const struct digest_item *item);
-uint64_t digest_slot(const struct hash_key *key, uint32_t slot, uint64_t slot_digest);
+struct siphash_key digest_key(const uint8_t *hash_key);
+uint64_t digest_item(const struct siphash_key *key, const struct digest_item *item);
+uint64_t digest_slot(const struct siphash_key *key, uint32_t slot, uint64_t slot_digest);
 
 struct digest_whole {
     uint64_t slots[KV_ALL_DATABASES]; /* the sum over all slots of each database */
@@ -36,4 +36,4 @@ struct digest_whole {
     uint64_t last_version, clock_ms;
     int64_t unix_ms;
 };
-uint64_t digest_whole(const struct hash_key *key, const struct digest_whole *whole);
+uint64_t digest_whole(const struct siphash_key *key, const struct digest_whole *whole);

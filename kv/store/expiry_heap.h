@@ -33,12 +33,12 @@ struct expiry_key {
 
 /* These three also update the heap index that each item stores. */
 void expiry_add(struct expiry *expiry, struct items *items, const struct expiry_key *added);
-void expiry_remove(struct expiry *expiry, struct items *items, uint32_t place);
-void expiry_change(struct expiry *expiry, struct items *items, uint32_t place, uint64_t expires_ms);
+void expiry_remove(struct expiry *expiry, struct items *items, uint32_t index);
+void expiry_change(struct expiry *expiry, struct items *items, uint32_t index, uint64_t expires_ms);
 /* Call it when the item at this heap index has moved in its slab: stores its new handle. */
-void expiry_moved(struct expiry *expiry, uint32_t place, uint32_t item);
+void expiry_moved(struct expiry *expiry, uint32_t index, uint32_t item);
 
-uint64_t expiry_at(const struct expiry *expiry, uint32_t place);
+uint64_t expiry_at(const struct expiry *expiry, uint32_t index);
 
 /* The item that expires first, and its expiry in `expires_ms`. ITEM_NONE if no item expires. */
 uint32_t expiry_first(const struct expiry *expiry, uint64_t *expires_ms);

@@ -8,14 +8,14 @@
 _Static_assert(KV_DATABASES == 1u << 4, "all that fits is a number");
 #define USER 15 /* in the byte for database and type: the item is an ACL user */
 
-bool kv_image_is_possible(const struct kv_image *image)
+bool kv_image_is_valid(const struct kv_image *image)
 {
     return image->keys <= image->last_version && image->last_version <= KV_VERSION_MAX;
 }
 
 void kv_image_encode(const struct kv_image *image, uint8_t *bytes)
 {
-    assert(kv_image_is_possible(image)); /* otherwise no node could decode it */
+    assert(kv_image_is_valid(image)); /* otherwise no node could decode it */
     bytes_store(bytes, 8, image->last_version);
     bytes_store(bytes + 8, 8, image->clock_ms);
     bytes_store(bytes + 16, 8, image->keys);
@@ -30,16 +30,16 @@ bool kv_image_decode(const uint8_t *bytes, struct kv_image *image)
         .keys = bytes_load(bytes + 16, 8),
         .digest = bytes_load(bytes + 24, 8),
     };
-    if (!kv_image_is_possible(&found))
+    if (!kv_image_is_valid(&found))
         return false;
     *image = found;
     return true;
 }
 
 /* The values of byte 2 of an item's header: how its value is stored (image.h). */
-enum { FORM_WHOLE, FORM_HASHED_IN_PARTS, FORM_LARGE, FORM_PART = 255 };
+enum { FORM_WHOLE, FORM_CHUNK_HASHED, FORM_LARGE, FORM_PART = 255 };
 
-bool kv_item_is_possible(const struct kv_item *item)
+bool kv_item_is_valid(const struct kv_item *item)
 {
     return item->database < KV_ALL_DATABASES && item->type <= KV_TYPE_STREAM &&
            (item->database != KV_USERS || item->type == KV_TYPE_STRING) &&
@@ -48,18 +48,18 @@ bool kv_item_is_possible(const struct kv_item *item)
            item->key_size <= KV_KEY_SIZE_MAX && item->value_size <= KV_VALUE_SIZE_MAX &&
            item->version > 0 && item->version <= KV_VERSION_MAX &&
            item->expires_ms <= KV_EXPIRES_MS_MAX &&
-           (!item->in_parts ||
-            (item->type == KV_TYPE_STRING && !item->is_part && item->value_size > PART_SIZE));
+           (!item->is_chunk_hashed || (item->type == KV_TYPE_STRING && !item->is_part &&
+                                       item->value_size > CHUNK_HASH_BYTES));
 }
 
 void kv_item_head_encode(const struct kv_item *item, uint8_t *bytes)
 {
-    assert(kv_item_is_possible(item));
+    assert(kv_item_is_valid(item));
     bytes_store(bytes, 2, item->key_size);
-    bytes[2] = item->is_part    ? FORM_PART
-               : item->is_large ? FORM_LARGE
-               : item->in_parts ? FORM_HASHED_IN_PARTS
-                                : FORM_WHOLE;
+    bytes[2] = item->is_part           ? FORM_PART
+               : item->is_large        ? FORM_LARGE
+               : item->is_chunk_hashed ? FORM_CHUNK_HASHED
+                                       : FORM_WHOLE;
     bytes[3] =
         item->database == KV_USERS ? USER : (uint8_t)(item->database << 4 | (uint32_t)item->type);
     bytes_store(bytes + 4, 4, item->value_size);
@@ -74,14 +74,14 @@ bool kv_item_head_decode(const uint8_t *bytes, struct kv_item *item)
         .type = bytes[3] == USER ? KV_TYPE_STRING : (enum kv_type)(bytes[3] & 15),
         .is_large = bytes[2] == FORM_LARGE,
         .is_part = bytes[2] == FORM_PART,
-        .in_parts = bytes[2] == FORM_HASHED_IN_PARTS,
+        .is_chunk_hashed = bytes[2] == FORM_CHUNK_HASHED,
         .key_size = (uint32_t)bytes_load(bytes, 2),
         .value_size = (uint32_t)bytes_load(bytes + 4, 4),
         .version = bytes_load(bytes + 8, 8),
         .expires_ms = bytes_load(bytes + 16, 8),
     };
-    if ((bytes[2] != FORM_WHOLE && !found.in_parts && !found.is_large && !found.is_part) ||
-        !kv_item_is_possible(&found))
+    if ((bytes[2] != FORM_WHOLE && !found.is_chunk_hashed && !found.is_large && !found.is_part) ||
+        !kv_item_is_valid(&found))
         return false;
     *item = found;
     return true;

@@ -75,15 +75,15 @@ struct kv_item {
      * the number of elements, and parts follow, which have no key and the same version. */
     bool is_large, is_part;
     uint32_t database;
-    bool in_parts; /* the value is hashed in chunks (kv/store/chunk_hash.h) */
-    void *keeper;  /* only while saving: the caller's reference to the value (kv_value) */
+    bool is_chunk_hashed; /* the value is hashed in chunks (kv/store/chunk_hash.h) */
+    void *reference;      /* only while saving: the caller's reference to the value (kv_value) */
 };
 
 /* Whether the image's counters are consistent. Each key has its own version, so there are never
  * more keys than versions. */
-bool kv_image_is_possible(const struct kv_image *image);
+bool kv_image_is_valid(const struct kv_image *image);
 
-/* Writes KV_IMAGE_SIZE bytes. kv_image_is_possible() must hold. */
+/* Writes KV_IMAGE_SIZE bytes. kv_image_is_valid() must hold. */
 void kv_image_encode(const struct kv_image *image, uint8_t *bytes);
 
 /* Returns false, and does not change `image`, if the image is not valid. Sets `unix_ms` and
@@ -92,7 +92,7 @@ bool kv_image_decode(const uint8_t *bytes, struct kv_image *image);
 
 /* Whether a store can hold an item with these sizes, version and expiry. Does not read key and
  * value. */
-bool kv_item_is_possible(const struct kv_item *item);
+bool kv_item_is_valid(const struct kv_item *item);
 
 /* Writes the header; key and value follow it unchanged. The item must be valid. */
 void kv_item_head_encode(const struct kv_item *item, uint8_t *bytes);

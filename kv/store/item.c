@@ -9,21 +9,22 @@
 
 #define FLAG_EXPIRES 0x01u
 #define FLAG_LONG 0x02u
-#define FLAG_LARGE 0x04u    /* a large collection */
-#define TYPE_SHIFT 3        /* three bits: the type of the value */
-#define FLAG_IN_PARTS 0x40u /* `value_hash` is parts_hash() */
-#define FLAG_ROOM 0x80u     /* the body has spare capacity: its size is room_for() */
+#define FLAG_LARGE 0x04u          /* a large collection */
+#define TYPE_SHIFT 3              /* three bits: the type of the value */
+#define FLAG_CHUNK_HASHED 0x40u   /* `value_hash` is chunk_hash() */
+#define FLAG_SPARE_CAPACITY 0x80u /* the body has spare capacity: its size is capacity_for() */
 
 struct item_long {
     struct item_head head;
-    uint32_t heap_place;
+    uint32_t heap_index;
     uint32_t value_size;
     uint16_t key_size;
     uint16_t slot;
     uint32_t key_hash[2];
     uint32_t value_hash[2];
     uint8_t body[sizeof(uint8_t *)]; /* a pointer, as bytes: blocks are only 4-byte aligned */
-    uint8_t keeper[sizeof(void *)]; /* if the body is the caller's memory, its reference; or NULL */
+    uint8_t
+        reference[sizeof(void *)]; /* if the body is the caller's memory, its reference; or NULL */
 };
 
 _Static_assert(sizeof(struct item_head) == 16, "the table in kv/store/item.h");
@@ -80,22 +81,22 @@ static uint8_t *long_body(const struct item_long *item)
     return body;
 }
 
-static void *long_keeper(const struct item_long *item)
+static void *long_reference(const struct item_long *item)
 {
-    void *keeper;
-    memcpy(&keeper, item->keeper, sizeof(keeper));
-    return keeper;
+    void *reference;
+    memcpy(&reference, item->reference, sizeof(reference));
+    return reference;
 }
 
-static void long_set_body(struct item_long *item, const uint8_t *body, void *keeper)
+static void long_set_body(struct item_long *item, const uint8_t *body, void *reference)
 {
     memcpy(item->body, &body, sizeof(body));
-    memcpy(item->keeper, &keeper, sizeof(keeper));
+    memcpy(item->reference, &reference, sizeof(reference));
 }
 
 /* The capacity of a body that may grow: up to an eighth more than `size`. It stays the same while
  * the content grows within it. */
-static size_t room_for(size_t size)
+static size_t capacity_for(size_t size)
 {
     size_t step = (size_t)1 << (60 - __builtin_clzll(size)); /* an eighth of the highest bit */
     return (size + step - 1) / step * step;
@@ -104,15 +105,15 @@ static size_t room_for(size_t size)
 static size_t long_body_size(const struct item_long *item)
 {
     size_t size = (size_t)item->key_size + item->value_size;
-    return (item->head.flags & FLAG_ROOM) != 0 ? room_for(size) : size;
+    return (item->head.flags & FLAG_SPARE_CAPACITY) != 0 ? capacity_for(size) : size;
 }
 
 static void long_fill(struct item_long *item, const struct item_content *content)
 {
     put64(item->head.version, content->version);
-    item->head.flags =
-        (uint8_t)(FLAG_LONG | flags_of(content) | (content->in_parts ? FLAG_IN_PARTS : 0) |
-                  (item->head.flags & FLAG_ROOM));
+    item->head.flags = (uint8_t)(FLAG_LONG | flags_of(content) |
+                                 (content->is_chunk_hashed ? FLAG_CHUNK_HASHED : 0) |
+                                 (item->head.flags & FLAG_SPARE_CAPACITY));
     item->head.short_key_size = 0;
     item->head.short_value_size = 0;
     item->value_size = content->value_size;
@@ -120,7 +121,7 @@ static void long_fill(struct item_long *item, const struct item_content *content
     item->slot = (uint16_t)content->slot;
     put64(item->key_hash, content->key_hash);
     put64(item->value_hash, content->value_hash);
-    if (long_keeper(item) != NULL)
+    if (long_reference(item) != NULL)
         return; /* the body is the caller's memory, which has key and value */
     copy(long_body(item), content->key, content->key_size);
     copy(long_body(item) + content->key_size, content->value, content->value_size);
@@ -128,8 +129,8 @@ static void long_fill(struct item_long *item, const struct item_content *content
 
 static void long_drop_body(struct items *items, const struct item_long *item)
 {
-    if (long_keeper(item) != NULL)
-        memory_let_go(items->memory, long_keeper(item), long_body_size(item));
+    if (long_reference(item) != NULL)
+        memory_unreference(items->memory, long_reference(item), long_body_size(item));
     else
         memory_release(items->memory, long_body(item), long_body_size(item));
 }
@@ -140,23 +141,23 @@ static void long_give_body(struct items *items, struct item_long *item,
                            const struct item_content *content, bool has_body)
 {
     size_t size = (size_t)content->key_size + content->value_size;
-    void *keeper = NULL;
+    void *reference = NULL;
     if (content->value == content->key + content->key_size)
-        keeper = memory_keep(items->memory, content->key, size);
-    if (has_body && keeper == NULL && long_keeper(item) == NULL)
+        reference = memory_reference(items->memory, content->key, size);
+    if (has_body && reference == NULL && long_reference(item) == NULL)
         return;
     if (has_body)
         long_drop_body(items, item);
     item->head.flags = FLAG_LONG;
-    if (keeper != NULL)
-        long_set_body(item, content->key, keeper);
+    if (reference != NULL)
+        long_set_body(item, content->key, reference);
     else
         long_set_body(item, (uint8_t *)memory_alloc(items->memory, size), NULL);
 }
 
 /* Short items. */
 
-static uint32_t *short_heap_place(struct item_head *head)
+static uint32_t *short_heap_index(struct item_head *head)
 {
     assert((head->flags & (FLAG_EXPIRES | FLAG_LONG)) == FLAG_EXPIRES);
     return (uint32_t *)(void *)(head + 1);
@@ -196,8 +197,8 @@ void items_init(struct items *items, struct memory *memory, const uint8_t *hash_
 {
     items->memory = memory;
     slab_init(&items->slab);
-    items->key_hash = hash_key_derive(hash_key, 1);
-    items->value_hash = hash_key_derive(hash_key, 2);
+    items->key_hash = siphash_key_derive(hash_key, 1);
+    items->value_hash = siphash_key_derive(hash_key, 2);
 }
 
 uint32_t items_release(struct items *items, uint32_t blocks)
@@ -221,9 +222,9 @@ static uint32_t block_size(const struct item_content *content)
     return size != 0 ? size : (uint32_t)sizeof(struct item_long);
 }
 
-bool items_have_room(const struct items *items, const struct item_content *content)
+bool items_have_space(const struct items *items, const struct item_content *content)
 {
-    return slab_has_room(&items->slab, block_size(content));
+    return slab_has_space(&items->slab, block_size(content));
 }
 
 uint32_t item_put(struct items *items, const struct item_content *content)
@@ -286,19 +287,19 @@ void item_set_root(struct items *items, uint32_t item, const uint8_t *root, uint
 {
     const struct item_long *changed = long_of(head_of(items, item));
 
-    assert(changed->value_size == size && long_keeper(changed) == NULL);
+    assert(changed->value_size == size && long_reference(changed) == NULL);
     memcpy(long_body(changed) + changed->key_size, root, size);
 }
 
 /* Gives a long item a private body with capacity for a value of `value_size` bytes, and moves its
  * content there. */
-static void long_make_room(struct items *items, struct item_long *item, uint32_t value_size)
+static void long_reserve(struct items *items, struct item_long *item, uint32_t value_size)
 {
-    const size_t size = room_for((size_t)item->key_size + value_size);
+    const size_t size = capacity_for((size_t)item->key_size + value_size);
     const size_t old_size = long_body_size(item);
     uint8_t *body = long_body(item);
 
-    if (long_keeper(item) != NULL) {
+    if (long_reference(item) != NULL) {
         body = (uint8_t *)memory_alloc(items->memory, size);
         memcpy(body, long_body(item), old_size);
         long_drop_body(items, item);
@@ -306,7 +307,7 @@ static void long_make_room(struct items *items, struct item_long *item, uint32_t
         body = (uint8_t *)memory_resize(items->memory, body, old_size, size);
     }
     long_set_body(item, body, NULL);
-    item->head.flags |= FLAG_ROOM;
+    item->head.flags |= FLAG_SPARE_CAPACITY;
 }
 
 void item_change(struct items *items, uint32_t item, const struct item_change *change)
@@ -317,28 +318,28 @@ void item_change(struct items *items, uint32_t item, const struct item_change *c
     const size_t to =
         change->value_size > old_size ? change->value_size : change->offset + change->size;
 
-    assert(old_size > PART_SIZE);
+    assert(old_size > CHUNK_HASH_BYTES);
     assert(change->value_size >= old_size && to <= change->value_size);
     if (change->size == 0 && change->value_size == old_size)
         return;
     const bool is_whole =
-        long_keeper(changed) != NULL || (changed->head.flags & FLAG_IN_PARTS) == 0;
+        long_reference(changed) != NULL || (changed->head.flags & FLAG_CHUNK_HASHED) == 0;
     memory_step_bytes(items->memory, is_whole ? change->value_size : to - from);
-    long_make_room(items, changed, change->value_size);
+    long_reserve(items, changed, change->value_size);
     uint8_t *value = long_body(changed) + changed->key_size;
     uint64_t hash = get64(changed->value_hash);
-    bool was_in_parts = (changed->head.flags & FLAG_IN_PARTS) != 0;
-    if (was_in_parts)
-        hash -= parts_hash(&items->value_hash, value, old_size, from, to);
+    bool was_chunk_hashed = (changed->head.flags & FLAG_CHUNK_HASHED) != 0;
+    if (was_chunk_hashed)
+        hash -= chunk_hash(&items->value_hash, value, old_size, from, to);
     memset(value + old_size, 0, change->value_size - old_size);
     copy(value + change->offset, change->bytes, change->size);
     changed->value_size = change->value_size;
-    if (was_in_parts)
-        hash += parts_hash(&items->value_hash, value, change->value_size, from, to);
+    if (was_chunk_hashed)
+        hash += chunk_hash(&items->value_hash, value, change->value_size, from, to);
     else
-        hash = parts_hash(&items->value_hash, value, change->value_size, 0, change->value_size);
+        hash = chunk_hash(&items->value_hash, value, change->value_size, 0, change->value_size);
     put64(changed->value_hash, hash);
-    changed->head.flags |= FLAG_IN_PARTS;
+    changed->head.flags |= FLAG_CHUNK_HASHED;
 }
 
 void item_set_expires(struct items *items, uint32_t item, bool expires)
@@ -369,23 +370,23 @@ void item_view(const struct items *items, uint32_t item, struct item_view *view)
     view->type = (enum kv_type)(head->flags >> TYPE_SHIFT & 7u);
     view->is_large = (head->flags & FLAG_LARGE) != 0;
     view->expires = (head->flags & FLAG_EXPIRES) != 0;
-    view->in_parts = (head->flags & FLAG_IN_PARTS) != 0;
-    view->heap_place = 0;
-    view->keeper = NULL;
+    view->is_chunk_hashed = (head->flags & FLAG_CHUNK_HASHED) != 0;
+    view->heap_index = 0;
+    view->reference = NULL;
     if (is_long(head)) {
         const struct item_long *seen = long_of(head);
         view->key = long_body(seen);
-        view->keeper = long_keeper(seen);
+        view->reference = long_reference(seen);
         view->key_size = seen->key_size;
         view->value_size = seen->value_size;
         if (view->expires)
-            view->heap_place = seen->heap_place;
+            view->heap_index = seen->heap_index;
     } else {
         view->key = short_key(head);
         view->key_size = head->short_key_size;
         view->value_size = head->short_value_size;
         if (view->expires)
-            view->heap_place = *short_heap_place(head);
+            view->heap_index = *short_heap_index(head);
     }
     view->value = view->key + view->key_size;
 }
@@ -403,7 +404,7 @@ uint64_t item_key_hash(const struct items *items, uint32_t item)
     struct item_head *head = head_of(items, item);
     if (is_long(head))
         return get64(long_of(head)->key_hash);
-    return hash_bytes(&items->key_hash, short_key(head), head->short_key_size);
+    return siphash_bytes(&items->key_hash, short_key(head), head->short_key_size);
 }
 
 uint64_t item_value_hash(const struct items *items, uint32_t item)
@@ -412,7 +413,7 @@ uint64_t item_value_hash(const struct items *items, uint32_t item)
     if (is_long(head))
         return get64(long_of(head)->value_hash);
     const uint8_t *value = short_key(head) + head->short_key_size;
-    return hash_bytes(&items->value_hash, value, head->short_value_size);
+    return siphash_bytes(&items->value_hash, value, head->short_value_size);
 }
 
 uint32_t item_slot(const struct items *items, uint32_t item)
@@ -423,12 +424,12 @@ uint32_t item_slot(const struct items *items, uint32_t item)
     return kv_slot(short_key(head), head->short_key_size);
 }
 
-void item_set_heap_place(struct items *items, uint32_t item, uint32_t place)
+void item_set_heap_index(struct items *items, uint32_t item, uint32_t index)
 {
     struct item_head *head = head_of(items, item);
     assert((head->flags & FLAG_EXPIRES) != 0);
     if (is_long(head))
-        long_of(head)->heap_place = place;
+        long_of(head)->heap_index = index;
     else
-        *short_heap_place(head) = place;
+        *short_heap_index(head) = index;
 }

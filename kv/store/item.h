@@ -39,8 +39,8 @@ struct items {
     struct memory *memory; /* borrowed */
     struct pages *pages;   /* borrowed: the pages of large collections */
     struct slab slab;
-    struct hash_key key_hash;   /* the SipHash key that chooses a key's bucket */
-    struct hash_key value_hash; /* the SipHash key for values, in digests */
+    struct siphash_key key_hash;   /* the SipHash key that chooses a key's bucket */
+    struct siphash_key value_hash; /* the SipHash key for values, in digests */
 };
 
 /* The start of every block. */
@@ -61,8 +61,8 @@ struct item_content {
     uint64_t version;
     bool expires;
     enum kv_type type;
-    bool is_large; /* the value is a collection's root; the item takes over the reference */
-    bool in_parts; /* `value_hash` is a chunk hash (kv/store/chunk_hash.h) */
+    bool is_large;        /* the value is a collection's root; the item takes over the reference */
+    bool is_chunk_hashed; /* `value_hash` is a chunk hash (kv/store/chunk_hash.h) */
 };
 
 /* A stored item. Valid until an item is put, rewritten or dropped. */
@@ -72,9 +72,9 @@ struct item_view {
     uint64_t version;
     enum kv_type type;
     bool is_large;
-    bool expires, in_parts;
-    uint32_t heap_place; /* 0 if it does not expire */
-    void *keeper;        /* if the value is the caller's memory, its reference; or NULL */
+    bool expires, is_chunk_hashed;
+    uint32_t heap_index; /* 0 if it does not expire */
+    void *reference;     /* if the value is the caller's memory, its reference; or NULL */
 };
 
 void items_init(struct items *items, struct memory *memory, const uint8_t *hash_key);
@@ -83,7 +83,7 @@ void items_init(struct items *items, struct memory *memory, const uint8_t *hash_
 uint32_t items_release(struct items *items, uint32_t blocks);
 
 /* Whether the slabs have space for an item of these sizes. Reads only the sizes and `expires`. */
-bool items_have_room(const struct items *items, const struct item_content *content);
+bool items_have_space(const struct items *items, const struct item_content *content);
 
 /* Creates an item with a copy of key and value. The caller sets its `next` and its index in the
  * expiry heap. */
@@ -99,7 +99,7 @@ void item_drop_root(struct items *items, uint32_t item);
 /* Replaces the root of an item's large collection by one with the same elements, after a sweep of
  * its index. */
 void item_set_root(struct items *items, uint32_t item, const uint8_t *root, uint32_t size);
-/* Writes `size` bytes at `offset` of a value that is longer than PART_SIZE. The value grows to
+/* Writes `size` bytes at `offset` of a value that is longer than CHUNK_HASH_BYTES. The value grows to
  * `value_size`, never shrinks, and is padded with zeros, as by SETRANGE. With `size` 0 and the
  * same length, the value stays as it is. */
 struct item_change {
@@ -122,7 +122,7 @@ bool item_has_key(const struct items *items, uint32_t item, const uint8_t *key, 
 uint64_t item_key_hash(const struct items *items, uint32_t item);
 uint64_t item_value_hash(const struct items *items, uint32_t item);
 uint32_t item_slot(const struct items *items, uint32_t item);
-void item_set_heap_place(struct items *items, uint32_t item, uint32_t place);
+void item_set_heap_index(struct items *items, uint32_t item, uint32_t index);
 
 static inline uint32_t *item_next(const struct items *items, uint32_t item)
 {

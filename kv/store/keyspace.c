@@ -30,8 +30,8 @@ struct kv *kv_new(const struct kv_allocator *allocator, const uint8_t *hash_key)
     store->memory = memory;
     pages_init(&store->pages, allocator, hash_key);
     array_init(&store->stale, sizeof(struct stale_key));
-    changes_init(&store->own_changes, allocator);
-    store->changes = &store->own_changes;
+    change_feed_init(&store->own_feed, allocator);
+    store->changes = &store->own_feed;
     store->limits.reply_max = UINT64_MAX;
     for (uint32_t i = 0; i < KV_ALL_DATABASES; i++) {
         struct kv *kv = &store->databases[i];
@@ -119,7 +119,7 @@ struct kv *kv_free_some(struct kv *kv, uint32_t blocks)
         assert(last->memory.bytes == 0);
     }
     blocks = pages_release(&store->pages, blocks);
-    if (blocks == 0 || changes_release(&store->own_changes, blocks) == 0)
+    if (blocks == 0 || change_feed_release(&store->own_feed, blocks) == 0)
         return kv;
     struct memory memory = store->memory;
     assert(memory.bytes == sizeof(*store)); /* everything but the store itself has been freed */
@@ -133,7 +133,7 @@ static void look_up(const struct kv *kv, struct place *place)
 {
     if (place->hash == 0) {
         place->slot = kv_slot(place->key, place->key_size);
-        place->hash = hash_bytes(&kv->items.key_hash, place->key, place->key_size);
+        place->hash = siphash_bytes(&kv->items.key_hash, place->key, place->key_size);
     }
     place->link = NULL;
     if (kv->slots != NULL)
@@ -163,7 +163,7 @@ struct place kv_find_key(const struct kv *kv, const struct kv_key *key)
 
 static uint64_t expires_ms_of(const struct kv *kv, const struct item_view *view)
 {
-    return view->expires ? expiry_at(&kv->expiry, view->heap_place) : 0;
+    return view->expires ? expiry_at(&kv->expiry, view->heap_index) : 0;
 }
 
 /* The digest of a stored item; the caller knows the hash of its key. */
@@ -216,7 +216,7 @@ static void note_moved(struct kv *kv, uint32_t old, uint32_t item)
     const struct table *table = &kv->slots[item_slot(&kv->items, item)].table;
     *table_link(table, &kv->items, item_key_hash(&kv->items, item), old) = item;
     if (view.expires)
-        expiry_moved(&kv->expiry, view.heap_place, item);
+        expiry_moved(&kv->expiry, view.heap_index, item);
 }
 
 /* Removes an item from its hash table and the expiry heap, and frees it. The caller updates the
@@ -227,7 +227,7 @@ static void remove_item(struct kv *kv, struct place *place)
     struct item_view view;
     item_view(&kv->items, item, &view);
     if (view.expires)
-        expiry_remove(&kv->expiry, &kv->items, view.heap_place);
+        expiry_remove(&kv->expiry, &kv->items, view.heap_index);
     table_remove(&kv->slots[place->slot].table, &kv->items, place->link);
     place->link = NULL;
     kv->keys--;
@@ -268,7 +268,7 @@ static void replace_item(struct kv *kv, struct place *place, const struct item_c
     if (content->expires) {
         struct item_view view;
         item_view(&kv->items, *place->link, &view);
-        expiry_change(&kv->expiry, &kv->items, view.heap_place, expires_ms);
+        expiry_change(&kv->expiry, &kv->items, view.heap_index, expires_ms);
     }
 }
 
@@ -281,7 +281,7 @@ struct written {
 static struct written written_as(struct kv *kv, const struct place *place,
                                  const struct kv_item *item, uint64_t value_hash)
 {
-    assert(kv_item_is_possible(item));
+    assert(kv_item_is_valid(item));
     const struct digest_item digest = {
         .key_hash = place->hash,
         .value_hash = value_hash,
@@ -311,7 +311,7 @@ static struct written written_as(struct kv *kv, const struct place *place,
             .type = item->type,
             .is_large = item->is_large,
             .expires = item->expires_ms != 0,
-            .in_parts = item->in_parts,
+            .is_chunk_hashed = item->is_chunk_hashed,
         },
         .digest = digest_item(&kv->digest_key, &digest),
     };
@@ -323,10 +323,10 @@ static uint64_t hash_value(const struct kv *kv, const struct kv_item *item)
 
     if (item->is_large)
         return collection_hash(kv->items.pages, &value);
-    if (item->in_parts)
-        return parts_hash(&kv->items.value_hash, item->value, item->value_size, 0,
+    if (item->is_chunk_hashed)
+        return chunk_hash(&kv->items.value_hash, item->value, item->value_size, 0,
                           item->value_size);
-    return hash_bytes(&kv->items.value_hash, item->value, item->value_size);
+    return siphash_bytes(&kv->items.value_hash, item->value, item->value_size);
 }
 
 uint64_t kv_open_item(struct kv *kv, const struct place *place, bool drops_value)
@@ -395,11 +395,11 @@ static void change_expiry(struct kv *kv, const struct place *place, uint64_t exp
 
     item_view(&kv->items, item, &view);
     if (view.expires && expires_ms != 0) {
-        expiry_change(&kv->expiry, &kv->items, view.heap_place, expires_ms);
+        expiry_change(&kv->expiry, &kv->items, view.heap_index, expires_ms);
         return;
     }
     if (view.expires)
-        expiry_remove(&kv->expiry, &kv->items, view.heap_place);
+        expiry_remove(&kv->expiry, &kv->items, view.heap_index);
     item_set_expires(&kv->items, item, expires_ms != 0);
     if (expires_ms != 0) {
         const struct expiry_key key = { item, expires_ms, place->hash };
@@ -519,8 +519,8 @@ struct kv_item kv_item_at(const struct kv *kv, uint32_t item)
         .expires_ms = expires_ms_of(kv, &view),
         .type = view.type,
         .is_large = view.is_large,
-        .in_parts = view.in_parts,
-        .keeper = view.keeper,
+        .is_chunk_hashed = view.is_chunk_hashed,
+        .reference = view.reference,
     };
 }
 
@@ -541,7 +541,7 @@ static void visit_alive(void *context, uint32_t handle)
         .expires_ms = item.expires_ms,
         .type = item.type,
         .is_large = item.is_large,
-        .keeper = item.keeper,
+        .reference = item.reference,
     };
     if (item.expires_ms == 0 || item.expires_ms > scan->kv->store->clock_ms)
         scan->visit(scan->context, item.key, item.key_size, &value);
@@ -611,7 +611,7 @@ void kv_stats(const struct kv *kv, struct kv_stats *stats)
     *stats = (struct kv_stats){
         .memory_bytes = store->memory.bytes + pages - dropped,
         .cleared_bytes = store->cleared_bytes + dropped,
-        .changes_bytes = store->own_changes.memory.bytes,
+        .changes_bytes = store->own_feed.memory.bytes,
         .last_version = store->last_version,
         .clock_ms = store->clock_ms,
     };

@@ -25,7 +25,7 @@ struct kv *kv_load_start(const struct kv_allocator *allocator, const uint8_t *ha
     store->last_version = image->last_version;
     store->clock_ms = image->clock_ms;
     store->unix_ms = image->unix_ms;
-    store->own_changes.missing = store->own_changes.last = image->last_change;
+    store->own_feed.missing = store->own_feed.last = image->last_change;
     store->is_loading = true;
     store->expected = *image;
     return kv;
@@ -33,7 +33,7 @@ struct kv *kv_load_start(const struct kv_allocator *allocator, const uint8_t *ha
 
 /* Whether the slabs have space for the item. They always do for a valid snapshot: the saved store
  * held all its items, and slabs pack equally well in any order. */
-static bool has_room(const struct kv *database, const struct kv_item *item)
+static bool has_space(const struct kv *database, const struct kv_item *item)
 {
     const struct item_content content = {
         .key_size = item->key_size,
@@ -41,7 +41,7 @@ static bool has_room(const struct kv *database, const struct kv_item *item)
         .expires = item->expires_ms != 0,
         .is_large = item->is_large,
     };
-    return items_have_room(&database->items, &content);
+    return items_have_space(&database->items, &content);
 }
 
 static void release_incoming(struct store *store)
@@ -98,7 +98,7 @@ static void add_item(struct kv *kv, const struct kv_item *item)
         .key = item->key,
         .key_size = item->key_size,
         .slot = kv_slot(item->key, item->key_size),
-        .hash = hash_bytes(&database->items.key_hash, item->key, item->key_size),
+        .hash = siphash_bytes(&database->items.key_hash, item->key, item->key_size),
     };
     const struct arrival arrival = {
         .hash = place.hash,
@@ -164,7 +164,7 @@ size_t kv_load_rest(struct kv *kv)
 
 /* -- Items ------------------------------------------------------------------------------------- */
 
-static bool is_proper(const struct kv_item *item)
+static bool is_valid(const struct kv_item *item)
 {
     const struct collection_value value = kv_collection_of(item);
 
@@ -176,14 +176,14 @@ bool kv_load_item(struct kv *kv, const struct kv_item *item)
     struct store *store = kv->store;
 
     assert(store->is_loading);
-    if (!kv_item_is_possible(item) || item->version > store->expected.last_version)
+    if (!kv_item_is_valid(item) || item->version > store->expected.last_version)
         return false;
     if (item->is_part)
         return add_part(store, item);
     while (kv_load_rest(kv) > 0)
         ;
     if (store->loaded_keys == store->expected.keys ||
-        !has_room(kv_database(kv, item->database), item) || !is_proper(item) ||
+        !has_space(kv_database(kv, item->database), item) || !is_valid(item) ||
         (item->is_large && !begin_large(store, item)))
         return false;
     if (!item->is_large)
@@ -199,7 +199,7 @@ bool kv_load_end(struct kv *kv)
     assert(store->is_loading);
     while (kv_load_rest(kv) > 0)
         ;
-    if (!kv_image_is_possible(&store->expected) || store->incoming != NULL)
+    if (!kv_image_is_valid(&store->expected) || store->incoming != NULL)
         return false;
     put_arrivals(kv);
     kv_release_arrivals(kv);

@@ -9,7 +9,7 @@ void kv_observe(struct kv *kv, const struct kv_observer *observer)
 
 struct kv_change_id kv_last_change(const struct kv *kv)
 {
-    return kv->store->own_changes.last;
+    return kv->store->own_feed.last;
 }
 
 void op_publish(struct kv *kv, const struct op_context *ctx)
@@ -48,7 +48,7 @@ static void tell(const struct kv *kv, const char *event, const struct kv_argumen
     };
 
     if (observer->changes_max > 0 && told.type != 'n') /* an event of the same change follows */
-        changes_add(&kv->store->own_changes, observer->entry, &told, observer->changes_max);
+        change_feed_add(&kv->store->own_feed, observer->entry, &told, observer->changes_max);
     if (observer->on_event != NULL)
         observer->on_event(observer->context, &told);
 }

@@ -74,7 +74,7 @@ void kv_prefetch(const struct kv *kv, struct kv_key *keys, uint32_t count)
             __builtin_prefetch(&database->slots[key->slot].table);
             __builtin_prefetch(&database->slots[key->slot].digest);
         }
-        key->hash = hash_bytes(&kv->items.key_hash, key->bytes, key->size);
+        key->hash = siphash_bytes(&kv->items.key_hash, key->bytes, key->size);
     }
     for (uint32_t i = 0; i < count; i++) {
         const struct kv *database = kv_database(kv, keys[i].database);

@@ -64,7 +64,7 @@ void kv_save_start(struct kv *kv, kv_save_item *save, void *context, struct kv_i
         .keys = stats.keys + stats.users,
         .digest = kv_digest(kv),
         .unix_ms = store->unix_ms,
-        .last_change = store->own_changes.last,
+        .last_change = store->own_feed.last,
     };
 }
 
@@ -94,7 +94,7 @@ static void hold(struct store *store, const struct kv_item *item)
     store->last = held;
 }
 
-static void let_go_of_first(struct store *store)
+static void release_first(struct store *store)
 {
     struct held *first = store->held;
     const struct collection_value value = kv_collection_of(&first->item);
@@ -118,19 +118,19 @@ static uint32_t write_part(struct held *held, const struct collection *collectio
     struct walk walk;
     uint32_t at = 0;
 
-    collection_walk(&walk, collection, held->place, held->count - held->place, false);
+    collection_walk(&walk, collection, held->rank, held->count - held->rank, false);
     while (collection_next(&walk, &element)) {
         uint32_t size = element_size(held->item.type, &element);
         if (size > bytes_max - at)
             break;
         element_encode(held->item.type, &element, bytes + at);
         at += size;
-        held->place++;
+        held->rank++;
     }
     return at;
 }
 
-static void hand_out_part(struct store *store)
+static void save_part(struct store *store)
 {
     struct held *held = store->held;
     const struct collection_value value = kv_collection_of(&held->item);
@@ -138,7 +138,7 @@ static void hand_out_part(struct store *store)
     struct collection collection;
     struct element next;
 
-    if (held->place == 0) {
+    if (held->rank == 0) {
         uint8_t count[4];
         struct kv_item head = held->item;
         bytes_store(count, sizeof count, held->count);
@@ -147,7 +147,7 @@ static void hand_out_part(struct store *store)
         give(store, &head);
     }
     collection_open(&collection, &store->pages, &value);
-    collection_at(&collection, held->place, &next);
+    collection_at(&collection, held->rank, &next);
     uint32_t size = element_size(held->item.type, &next);
     size = size > PART_BYTES_MAX ? size : PART_BYTES_MAX;
     uint8_t *bytes = (uint8_t *)memory_alloc(&store->memory, size);
@@ -155,13 +155,13 @@ static void hand_out_part(struct store *store)
     part.value_size = write_part(held, &collection, bytes, size);
     give(store, &part);
     memory_release(&store->memory, bytes, size);
-    if (held->place == held->count)
-        let_go_of_first(store);
+    if (held->rank == held->count)
+        release_first(store);
 }
 
 /* -- Items ------------------------------------------------------------------------------------- */
 
-static void hand_out(struct kv *kv, uint32_t handle)
+static void save_item(struct kv *kv, uint32_t handle)
 {
     struct saving *saving = &kv->saving;
     struct kv_item item = kv_item_at(kv, handle);
@@ -182,12 +182,12 @@ void kv_save_before_change(struct kv *kv, const struct place *place)
     bool is_passed = place->slot == saving->slot ? table_point(place->hash) < saving->cursor
                                                  : place->slot < saving->slot;
     if (!is_passed)
-        hand_out(kv, *place->link);
+        save_item(kv, *place->link);
 }
 
 static void visit(void *context, uint32_t item)
 {
-    hand_out((struct kv *)context, item);
+    save_item((struct kv *)context, item);
 }
 
 /* Moves the scan past empty slots, which are most in a small database. Returns how many. */
@@ -244,7 +244,7 @@ bool kv_save_step(struct kv *kv, size_t bytes)
     store->step_bytes = 0;
     do {
         if (store->held != NULL) {
-            hand_out_part(store);
+            save_part(store);
         } else if (saved != NULL) {
             slots += skip_empty_slots(saved);
             if (buckets++ % KV_PREFETCH_MAX == 0)
@@ -264,7 +264,7 @@ void kv_save_stop(struct kv *kv)
     for (uint32_t i = 0; i < KV_ALL_DATABASES; i++)
         end_database(kv->store, i);
     while (kv->store->held != NULL)
-        let_go_of_first(kv->store);
+        release_first(kv->store);
     kv->store->is_saving = false;
 }
 

@@ -37,7 +37,7 @@ struct held {
     struct held *next;
     struct kv_item item; /* its key and root are allocated right after this struct */
     uint32_t count;      /* elements in the collection */
-    uint32_t place;      /* the rank of the next element to save */
+    uint32_t rank;       /* the rank of the next element to save */
 };
 
 /* A large collection that is being loaded. */
@@ -65,7 +65,7 @@ struct kv {
     struct memory memory;
     struct items items;
     struct expiry expiry;
-    struct hash_key digest_key;
+    struct siphash_key digest_key;
     uint64_t digest_of_slots; /* the sum of digest_slot() over slots that are not `changed` */
     uint64_t changed[KV_SLOTS / 64]; /* a bit for each slot that kv_digest() has yet to add */
     uint64_t keys;                   /* keys in all slots */
@@ -98,8 +98,8 @@ struct store {
     uint64_t told;                     /* the size of that reply so far */
     const struct kv_observer *observer; /* gets notifications; or NULL */
     const struct kv_op *observed;       /* the op being applied; NULL if nobody wants its events */
-    struct changes own_changes;
-    const struct changes
+    struct change_feed own_feed;
+    const struct change_feed
         *changes; /* the change feed that reads see; in an overlay, the real store's */
     bool is_saving;
     kv_save_item *save; /* receives each item while `is_saving` */
@@ -196,7 +196,7 @@ void kv_close_item(struct kv *kv, struct place *place, const struct kv_item *ite
  * stores whose digests are never compared, such as overlays. */
 void kv_borrow_item(struct kv *kv, struct place *place, const struct kv_item *item);
 
-/* Changes a part of a value that is longer than PART_SIZE, and its version and expiry. The cost
+/* Changes a part of a value that is longer than CHUNK_HASH_BYTES, and its version and expiry. The cost
  * is that of the change (item_change()). */
 struct kv_change {
     struct item_change value;

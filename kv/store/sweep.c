@@ -21,9 +21,9 @@ void kv_note_stale(struct kv *kv, const struct place *place, const struct kv_ite
 {
     const struct collection_value value = kv_collection_of(item);
     struct store *store = kv->store;
-    const bool is_draft = kv->items.pages != &store->pages; /* overlays are never swept */
+    const bool is_overlay = kv->items.pages != &store->pages; /* overlays are never swept */
 
-    if (is_draft || !collection_is_wasteful(&value))
+    if (is_overlay || !collection_is_wasteful(&value))
         return;
     for (uint32_t i = 0; i < store->stale.count && i < NOTES_COMPARED; i++)
         if (note_at(store, i)->hash == place->hash)

@@ -190,8 +190,8 @@ static void begin_change(const struct op_context *ctx, struct target *target)
     struct kv *kv = target->kv;
     const uint32_t old_size = target->old.item.value_size;
 
-    if (!op_has(ctx, KV_IN_PARTS) || old_size <= PART_SIZE ||
-        ctx->op->count - 1 > old_size / PART_SIZE) {
+    if (!op_has(ctx, KV_IN_PARTS) || old_size <= CHUNK_HASH_BYTES ||
+        ctx->op->count - 1 > old_size / CHUNK_HASH_BYTES) {
         target->copy = op_scratch(kv, target->size);
         memcpy(target->copy, target->old.item.value, old_size);
         memset(target->copy + old_size, 0, target->size - old_size);

@@ -67,9 +67,10 @@ static void combine_part(uint8_t *bits, const uint8_t *other, uint32_t size,
 static void combine(const struct kv *kv, uint8_t *bits, const struct kv_item *item,
                     enum kv_combination how)
 {
-    for (uint32_t at = 0; at < item->value_size; at += PART_SIZE) {
+    for (uint32_t at = 0; at < item->value_size; at += CHUNK_HASH_BYTES) {
         const uint32_t left = item->value_size - at;
-        combine_part(bits + at, item->value + at, left < PART_SIZE ? left : PART_SIZE, how);
+        combine_part(bits + at, item->value + at, left < CHUNK_HASH_BYTES ? left : CHUNK_HASH_BYTES,
+                     how);
         kv_step(kv, 0);
     }
 }

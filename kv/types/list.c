@@ -238,7 +238,7 @@ static uint32_t find_next(struct walk *walk, const struct kv_argument *wanted)
 {
     struct element element;
 
-    for (uint32_t place = walk->place; collection_next(walk, &element); place = walk->place)
+    for (uint32_t place = walk->rank; collection_next(walk, &element); place = walk->rank)
         if (op_is_same(&element.name, wanted))
             return place;
     return NO_PLACE;

@@ -41,7 +41,7 @@ struct sources {
     uint32_t count;
     struct source *list;
     uint32_t from; /* whose members are visited */
-    struct members members;
+    struct set_builder members;
 };
 
 /* Opens the sets that the call's arguments from `first` on name: `group` arguments each, the second
@@ -135,13 +135,13 @@ static void visit(void *context, const struct element *element)
 
     member.score = weighted(&sources->list[sources->from], element);
     if (sources->how == KV_SETS_UNITE || belongs(sources, &member))
-        members_add(&sources->members, &member);
+        set_builder_add(&sources->members, &member);
 }
 
 /* What the members of set `i` take in the result, at most. Those of a set get a score if others have
  * one. */
 static void make_room(const struct sources *sources, uint32_t i, enum kv_type type,
-                      struct members_room *room)
+                      struct set_builder_limits *room)
 {
     struct collection set;
     const uint64_t count = collection_count(open_set(sources, i, &set));
@@ -156,7 +156,7 @@ static bool may_combine(const struct kv *kv, const struct op_context *ctx,
                         const struct sources *sources, uint32_t end)
 {
     const uint32_t others = sources->how == KV_SETS_UNITE ? 0 : sources->count - 1;
-    struct members_room all = { 0 };
+    struct set_builder_limits all = { 0 };
 
     for (uint32_t i = sources->from; i < end; i++)
         make_room(sources, i, sources->list[i].value.type, &all);
@@ -180,17 +180,17 @@ static bool is_repeated(const struct sources *sources, uint32_t i, enum kv_type 
 static void build(struct sources *sources, uint32_t end, enum kv_type type,
                   struct collection *result)
 {
-    struct members_room room = { 0 };
+    struct set_builder_limits room = { 0 };
     struct collection set;
 
     for (uint32_t i = sources->from; i < end; i++)
         if (!is_repeated(sources, i, type))
             make_room(sources, i, type, &room);
-    members_start(&sources->members, sources->pages, type, &room);
+    set_builder_start(&sources->members, sources->pages, type, &room);
     for (; sources->from < end; sources->from++)
         if (!is_repeated(sources, sources->from, type))
             collection_each(open_set(sources, sources->from, &set), visit, sources);
-    members_end(&sources->members, sources->scores, result);
+    set_builder_end(&sources->members, sources->scores, result);
 }
 
 /* Of the members of one set, or of all if they are united. */

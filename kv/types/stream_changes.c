@@ -51,7 +51,7 @@ static void tell_change(const struct op_context *ctx, const struct change *chang
 
 /* What XREAD wants. */
 struct news {
-    struct changes_walk from;
+    struct change_feed_cursor from;
     uint32_t count;
     uint64_t told; /* bytes */
 };
@@ -61,21 +61,21 @@ struct news {
 static bool find_news(const struct kv *kv, const struct kv_argument *after, int64_t most,
                       struct news *news)
 {
-    const struct changes *changes = kv->store->changes;
-    struct changes_walk walk = { changes, changes->count, 0 };
+    const struct change_feed *changes = kv->store->changes;
+    struct change_feed_cursor walk = { changes, changes->count, 0 };
     struct change change;
 
     *news = (struct news){ .count = 0 };
     if (after->size == 16) {
         const struct stream_id id = stream_read_id(after);
-        if (!changes_from(changes, &(struct kv_change_id){ id.ms, id.seq }, &walk))
+        if (!change_feed_from(changes, &(struct kv_change_id){ id.ms, id.seq }, &walk))
             return false;
     } else if (after->size == 1) {
-        changes_from_last(changes, &walk);
+        change_feed_from_last(changes, &walk);
     }
     news->from = walk;
     while ((most == 0 || news->count < most) && news->told < TOLD_MAX &&
-           changes_next(&walk, &change)) {
+           change_feed_next(&walk, &change)) {
         news->count++;
         news->told += CHANGE_TOLD + change.event.key.size;
     }
@@ -98,7 +98,7 @@ void changes_reply_news(const struct kv *kv, const struct op_context *ctx,
 
     (void)find_news(kv, after, ctx->op->numbers[0], &news);
     op_reply_array(ctx, news.count);
-    for (uint32_t i = 0; i < news.count && changes_next(&news.from, &change); i++)
+    for (uint32_t i = 0; i < news.count && change_feed_next(&news.from, &change); i++)
         tell_change(ctx, &change);
 }
 
@@ -121,7 +121,7 @@ static void add(struct text *text, const char *piece, const struct kv_change_id 
 
 void changes_reply_missing(const struct kv *kv, const struct op_context *ctx)
 {
-    const struct changes *changes = kv->store->changes;
+    const struct change_feed *changes = kv->store->changes;
     struct text text = { .size = 0 };
 
     add(&text, "GONE the changes up to ", &changes->missing);
@@ -143,12 +143,13 @@ uint64_t changes_told(const struct estimate *estimate, const struct kv_argument 
 
 /* -- XINFO STREAM ------------------------------------------------------------------------------ */
 
-static void tell_edge(const struct op_context *ctx, const char *word, struct changes_walk walk)
+static void tell_edge(const struct op_context *ctx, const char *word,
+                      struct change_feed_cursor walk)
 {
     struct change change;
 
     tell_text(ctx, word);
-    if (changes_next(&walk, &change))
+    if (change_feed_next(&walk, &change))
         tell_change(ctx, &change);
     else
         op_reply_plain(ctx, KV_REPLY_NULL);
@@ -156,17 +157,17 @@ static void tell_edge(const struct op_context *ctx, const char *word, struct cha
 
 void changes_reply_info(const struct kv *kv, const struct op_context *ctx)
 {
-    const struct changes *changes = kv->store->changes;
-    const struct changes_walk all = { changes, 0, 0 };
-    struct changes_walk walk = all, last;
+    const struct change_feed *changes = kv->store->changes;
+    const struct change_feed_cursor all = { changes, 0, 0 };
+    struct change_feed_cursor walk = all, last;
     struct change first = { .id = { 0, 0 } };
 
     if (ctx->op->numbers[0] != KV_INFO_STREAM) {
         op_reply_error(ctx, KV_IS_CHANGES);
         return;
     }
-    (void)changes_next(&walk, &first);
-    changes_from_last(changes, &last);
+    (void)change_feed_next(&walk, &first);
+    change_feed_from_last(changes, &last);
     op_reply(ctx, &(struct kv_reply){ KV_REPLY_MAP, .number = 10 });
     stream_reply_summary(ctx, &(struct stream_summary){
                                   .count = changes->length,

@@ -229,7 +229,7 @@ static bool copy_range(const struct kv *kv, const struct op_context *ctx, uint32
                        struct collection *result)
 {
     struct kv_argument keys[2];
-    struct members members;
+    struct set_builder members;
     struct element member;
     struct opened set;
     struct walk walk;
@@ -238,16 +238,16 @@ static bool copy_range(const struct kv *kv, const struct op_context *ctx, uint32
     op_open_key(kv, ctx, &keys[first], &set);
     const struct range range = op_members(ctx, &set.elements);
     const uint32_t from = (uint32_t)range.from, to = (uint32_t)(range.from + range.size);
-    const struct members_room room = { range.size,
-                                       collection_bytes_before(&set.elements, to) -
-                                           collection_bytes_before(&set.elements, from) };
+    const struct set_builder_limits room = { range.size,
+                                             collection_bytes_before(&set.elements, to) -
+                                                 collection_bytes_before(&set.elements, from) };
     if (!work_take(kv, ctx, work_to_build(room.count, room.bytes)))
         return false;
-    members_start(&members, kv->items.pages, KV_TYPE_ZSET, &room);
+    set_builder_start(&members, kv->items.pages, KV_TYPE_ZSET, &room);
     collection_walk(&walk, &set.elements, from, (uint32_t)range.size, false);
     while (collection_next(&walk, &member))
-        members_add(&members, &member);
-    members_end(&members, KV_TAKE_SUM, result);
+        set_builder_add(&members, &member);
+    set_builder_end(&members, KV_TAKE_SUM, result);
     return true;
 }
 

@@ -249,7 +249,7 @@ bool clients_make_room(struct clients *clients, const struct client *client, siz
 void client_put_reply(struct client *client, const struct reply *reply);
 /* Adds bytes of a reply. Call client_queue_flush() after the last ones. */
 void client_put(struct client *client, const void *bytes, size_t size);
-/* Adds the bytes of a value, without a copy if it has a keeper. client_put_value() also adds a line
+/* Adds the bytes of a value, without a copy if it has a `reference`. client_put_value() also adds a line
  * end. */
 void client_put_bytes(struct client *client, const struct kv_reply *value);
 void client_put_value(struct client *client, const struct kv_reply *value);

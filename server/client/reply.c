@@ -120,8 +120,8 @@ static void put_text(struct client *client, const struct text_printed *printed)
 
 void client_put_bytes(struct client *client, const struct kv_reply *value)
 {
-    if (value->keeper != NULL) {
-        put_shared(client, value->bytes, value->size, value->keeper);
+    if (value->reference != NULL) {
+        put_shared(client, value->bytes, value->size, value->reference);
         return;
     }
     for (size_t at = 0, size; at < value->size; at += size) {

@@ -331,13 +331,13 @@ static void measure_hash(void)
 {
     static uint8_t bytes[65536];
     static const size_t sizes[] = { 16, 32, 128, 1024, 65536 };
-    struct hash_key key = { 1, 2 };
+    struct siphash_key key = { 1, 2 };
     printf("hash_bytes:\n");
     for (size_t i = 0; i < sizeof(sizes) / sizeof(sizes[0]); i++) {
         uint64_t calls = 100000000 / (sizes[i] + 50);
         uint64_t start = now_ns();
         for (uint64_t n = 0; n < calls; n++)
-            bytes[0] = (uint8_t)hash_bytes(&key, bytes, sizes[i]);
+            bytes[0] = (uint8_t)siphash_bytes(&key, bytes, sizes[i]);
         char name[32];
         (void)snprintf(name, sizeof(name), "%zu bytes", sizes[i]);
         report(name, start, calls);

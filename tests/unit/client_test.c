@@ -94,7 +94,7 @@ static bool answer_call(struct world *world, struct client *client, const struct
         answer.type = KV_REPLY_BYTES;
         answer.bytes = world->value_size > 0 ? big_value : (const uint8_t *)asked->key;
         answer.size = (uint32_t)(world->value_size > 0 ? world->value_size : strlen(asked->key));
-        answer.keeper = world->shared;
+        answer.reference = world->shared;
         if (world->shared != NULL)
             answer.bytes = world->shared->bytes + 10;
     }

@@ -11,12 +11,12 @@
 #define ENTRIES 15000u
 #define MOST 3u /* changes of an entry */
 
-static void add(struct changes *changes, uint64_t entry, uint32_t key_size)
+static void add(struct change_feed *changes, uint64_t entry, uint32_t key_size)
 {
     static const uint8_t key[UINT16_MAX];
     const struct kv_event event = { '$', "set", 5, entry + 7, { key, key_size } };
 
-    changes_add(changes, entry, &event, BYTES_MAX);
+    change_feed_add(changes, entry, &event, BYTES_MAX);
 }
 
 /* Every tenth entry changes nothing; the others change some keys of different sizes. */
@@ -30,25 +30,25 @@ static uint32_t key_size_of(uint64_t entry)
     return entry % 4000 == 1 ? UINT16_MAX : (uint32_t)(entry % 41);
 }
 
-static void fill(struct changes *changes, struct counting *counting)
+static void fill(struct change_feed *changes, struct counting *counting)
 {
     const struct kv_allocator allocator = counting_allocator(counting);
 
-    changes_init(changes, &allocator);
+    change_feed_init(changes, &allocator);
     for (uint64_t entry = 1; entry <= ENTRIES; entry++)
         for (uint32_t i = 0; i < changes_of(entry); i++)
             add(changes, entry, key_size_of(entry));
 }
 
-static void release(struct changes *changes, const struct counting *counting)
+static void release(struct change_feed *changes, const struct counting *counting)
 {
-    while (changes_release(changes, 3) == 0)
+    while (change_feed_release(changes, 3) == 0)
         ;
     ck_assert_uint_eq(counting->blocks, 0);
 }
 
 /* Whether the walk has the changes after this one, none left out and none twice. */
-static void check_rest(struct changes_walk *walk, struct kv_change_id after, uint32_t most)
+static void check_rest(struct change_feed_cursor *walk, struct kv_change_id after, uint32_t most)
 {
     struct change change;
 
@@ -57,7 +57,7 @@ static void check_rest(struct changes_walk *walk, struct kv_change_id after, uin
         while (after.entry <= ENTRIES && after.place >= changes_of(after.entry))
             after = (struct kv_change_id){ after.entry + 1, 0 };
         const bool is_right =
-            changes_next(walk, &change)
+            change_feed_next(walk, &change)
                 ? change.id.entry == after.entry && change.id.place == after.place &&
                       change.event.key.size == key_size_of(after.entry) &&
                       change.event.version == after.entry + 7 && change.event.database == 5 &&
@@ -73,8 +73,8 @@ static void check_rest(struct changes_walk *walk, struct kv_change_id after, uin
 START_TEST(a_reader_gets_each_change_after_its_id_or_hears_that_some_have_gone)
 {
     struct counting counting = { 0 };
-    struct changes changes;
-    struct changes_walk walk;
+    struct change_feed changes;
+    struct change_feed_cursor walk;
 
     fill(&changes, &counting);
     const struct kv_change_id missing = changes.missing;
@@ -85,7 +85,7 @@ START_TEST(a_reader_gets_each_change_after_its_id_or_hears_that_some_have_gone)
             const struct kv_change_id after = { entry, place };
             bool is_there =
                 entry > missing.entry || (entry == missing.entry && place >= missing.place);
-            if (changes_from(&changes, &after, &walk) != is_there)
+            if (change_feed_from(&changes, &after, &walk) != is_there)
                 ck_abort_msg("after %" PRIu64 "-%" PRIu64, entry, place);
             if (is_there)
                 check_rest(&walk, after, entry % 1500 == 0 ? UINT32_MAX : 2);
@@ -97,8 +97,8 @@ END_TEST
 START_TEST(the_window_keeps_its_limit)
 {
     struct counting counting = { 0 };
-    struct changes changes;
-    struct changes_walk walk = { &changes, 0, 0 };
+    struct change_feed changes;
+    struct change_feed_cursor walk = { &changes, 0, 0 };
     struct change change;
     uint64_t length = 0;
 
@@ -106,7 +106,7 @@ START_TEST(the_window_keeps_its_limit)
     ck_assert_uint_le(counting.bytes, BYTES_MAX);
     ck_assert_uint_gt(counting.bytes, BYTES_MAX * 9 / 10);
     ck_assert_uint_eq(counting.bytes, changes.memory.bytes);
-    while (changes_next(&walk, &change))
+    while (change_feed_next(&walk, &change))
         length++;
     ck_assert_uint_eq(length, changes.length);
     release(&changes, &counting);
@@ -117,19 +117,19 @@ START_TEST(the_last_change_can_be_read_alone)
 {
     struct counting counting = { 0 };
     const struct kv_allocator allocator = counting_allocator(&counting);
-    struct changes changes;
-    struct changes_walk walk;
+    struct change_feed changes;
+    struct change_feed_cursor walk;
     struct change change;
 
-    changes_init(&changes, &allocator);
-    changes_from_last(&changes, &walk);
-    ck_assert(!changes_next(&walk, &change));
+    change_feed_init(&changes, &allocator);
+    change_feed_from_last(&changes, &walk);
+    ck_assert(!change_feed_next(&walk, &change));
     for (uint64_t entry = 1; entry < 2000; entry++) {
         add(&changes, entry, 8);
-        changes_from_last(&changes, &walk);
-        ck_assert(changes_next(&walk, &change));
+        change_feed_from_last(&changes, &walk);
+        ck_assert(change_feed_next(&walk, &change));
         ck_assert_uint_eq(change.id.entry, entry);
-        ck_assert(!changes_next(&walk, &change));
+        ck_assert(!change_feed_next(&walk, &change));
     }
     release(&changes, &counting);
 }

@@ -263,7 +263,7 @@ static void start(struct world *world, enum kv_type type, uint32_t seed)
     for (uint32_t i = 0; i < NAMES; i++) {
         struct text text;
         struct kv_argument name = text_of(i, &text);
-        hashes[i] = hash_bytes(&world->sides[0].pages.hash, name.bytes, name.size);
+        hashes[i] = siphash_bytes(&world->sides[0].pages.hash, name.bytes, name.size);
     }
 }
 

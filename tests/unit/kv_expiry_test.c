@@ -51,7 +51,7 @@ static uint32_t place_of(const struct bench *bench, uint32_t item)
 {
     struct item_view view;
     item_view(&bench->items, item, &view);
-    return view.heap_place;
+    return view.heap_index;
 }
 
 /* The order, from its definition. */

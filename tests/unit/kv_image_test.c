@@ -145,7 +145,7 @@ static const struct {
     uint8_t form, type;
 } forms[] = {
     { { .value_size = 9 }, 0, 0 },
-    { { .value_size = 1000000, .in_parts = true }, 1, 0 },
+    { { .value_size = 1000000, .is_chunk_hashed = true }, 1, 0 },
     { { .value_size = 9, .type = KV_TYPE_SET, .database = 15 }, 0, 0xf0 | KV_TYPE_SET },
     { { .value_size = 9, .type = KV_TYPE_HASH, .is_large = true }, 2, KV_TYPE_HASH },
     { { .value_size = 9, .is_part = true }, 255, 0 },
@@ -164,7 +164,7 @@ START_TEST(each_form_of_a_value_is_loaded_as_it_was_saved)
     ck_assert_uint_eq(got.type, item.type);
     ck_assert_uint_eq(got.database, item.database);
     ck_assert(got.is_large == item.is_large && got.is_part == item.is_part &&
-              got.in_parts == item.in_parts);
+              got.is_chunk_hashed == item.is_chunk_hashed);
 }
 END_TEST
 

@@ -44,14 +44,14 @@ static struct item_content content_of(const struct bench *bench, uint32_t key_si
         .key_size = key_size,
         .value_size = value_size,
         .slot = kv_slot(bench->key, key_size),
-        .key_hash = hash_bytes(&bench->items.key_hash, bench->key, key_size),
-        .value_hash = hash_bytes(&bench->items.value_hash, bench->value, value_size),
+        .key_hash = siphash_bytes(&bench->items.key_hash, bench->key, key_size),
+        .value_hash = siphash_bytes(&bench->items.value_hash, bench->value, value_size),
         .version = UINT64_C(0xfedcba9876543210),
     };
 }
 
 static void check_item(const struct bench *bench, uint32_t item, const struct item_content *content,
-                       uint32_t heap_place)
+                       uint32_t heap_index)
 {
     struct item_view view;
     item_view(&bench->items, item, &view);
@@ -59,7 +59,7 @@ static void check_item(const struct bench *bench, uint32_t item, const struct it
     ck_assert_uint_eq(view.value_size, content->value_size);
     ck_assert_uint_eq(view.version, content->version);
     ck_assert_int_eq(view.expires, content->expires);
-    ck_assert_uint_eq(view.heap_place, content->expires ? heap_place : 0);
+    ck_assert_uint_eq(view.heap_index, content->expires ? heap_index : 0);
     ck_assert(content->key_size == 0 || memcmp(view.key, content->key, view.key_size) == 0);
     ck_assert(content->value_size == 0 || memcmp(view.value, content->value, view.value_size) == 0);
     ck_assert(item_has_key(&bench->items, item, content->key, content->key_size));
@@ -90,7 +90,7 @@ START_TEST(an_item_says_what_was_put)
         uint32_t item = item_put(&bench.items, &content);
         *item_next(&bench.items, item) = 77;
         if (content.expires)
-            item_set_heap_place(&bench.items, item, 0xabcdef01);
+            item_set_heap_index(&bench.items, item, 0xabcdef01);
         check_item(&bench, item, &content, 0xabcdef01);
         ck_assert_uint_eq(*item_next(&bench.items, item), 77);
         ck_assert_uint_eq(bench.counting.bytes, bench.memory.bytes);
@@ -154,14 +154,14 @@ START_TEST(an_item_is_rewritten_where_it_is_if_the_block_is_the_same)
     uint32_t item = item_put(&bench.items, &old);
     *item_next(&bench.items, item) = 77;
     if (old.expires)
-        item_set_heap_place(&bench.items, item, 99);
+        item_set_heap_index(&bench.items, item, 99);
 
     static uint8_t other[VALUE_MAX];
     memset(other, 0x5c, sizeof(other));
     struct item_content new = old;
     new.value = other;
     new.value_size = rewrites[_i].new_value_size;
-    new.value_hash = hash_bytes(&bench.items.value_hash, other, new.value_size);
+    new.value_hash = siphash_bytes(&bench.items.value_hash, other, new.value_size);
     new.version = 12;
     new.expires = rewrites[_i].new_expires;
 
@@ -184,7 +184,7 @@ START_TEST(a_drop_says_which_item_moved_and_the_moved_one_is_whole)
         contents[i].version = i;
         contents[i].expires = true;
         handles[i] = item_put(&bench.items, &contents[i]);
-        item_set_heap_place(&bench.items, handles[i], 10 + i);
+        item_set_heap_index(&bench.items, handles[i], 10 + i);
         *item_next(&bench.items, handles[i]) = 100 + i;
     }
     ck_assert_uint_eq(item_drop(&bench.items, handles[0]), handles[2]);

@@ -73,7 +73,7 @@ static const uint8_t rows[64][8] = {
     { 0xa8, 0xb3, 0xbb, 0xb7, 0x62, 0x90, 0x19, 0x9d },
 };
 
-static const struct hash_key vector_key = {
+static const struct siphash_key vector_key = {
     .k0 = UINT64_C(0x0706050403020100),
     .k1 = UINT64_C(0x0f0e0d0c0b0a0908),
 };
@@ -87,7 +87,7 @@ START_TEST(hash_bytes_is_siphash_1_3)
     for (int i = 7; i >= 0; i--)
         expected = expected << 8 | rows[_i][i];
 
-    uint64_t got = hash_bytes(&vector_key, bytes, (size_t)_i);
+    uint64_t got = siphash_bytes(&vector_key, bytes, (size_t)_i);
     ck_assert_msg(got == expected, "%d bytes: got %016" PRIx64, _i, got);
 }
 END_TEST
@@ -101,8 +101,8 @@ START_TEST(hash_bytes_reads_no_byte_beyond_the_last)
         bytes[i] = exact[i] = (uint8_t)(i * 7);
     bytes[_i] = 0xff;
 
-    ck_assert(hash_bytes(&vector_key, bytes, (size_t)_i) ==
-              hash_bytes(&vector_key, exact, (size_t)_i));
+    ck_assert(siphash_bytes(&vector_key, bytes, (size_t)_i) ==
+              siphash_bytes(&vector_key, exact, (size_t)_i));
     free(bytes);
     free(exact);
 }
@@ -110,7 +110,8 @@ END_TEST
 
 START_TEST(nothing_has_a_hash_and_needs_no_address)
 {
-    ck_assert(hash_bytes(&vector_key, NULL, 0) == hash_bytes(&vector_key, (const uint8_t *)"", 0));
+    ck_assert(siphash_bytes(&vector_key, NULL, 0) ==
+              siphash_bytes(&vector_key, (const uint8_t *)"", 0));
 }
 END_TEST
 
@@ -126,19 +127,20 @@ START_TEST(hash_words_is_the_hash_of_their_little_endian_bytes)
             words[i] = words[i] << 8 | bytes[i * 8 + j - 1];
     }
     size_t count = (size_t)_i;
-    ck_assert(hash_words(&vector_key, words, count) == hash_bytes(&vector_key, bytes, count * 8));
+    ck_assert(siphash_words(&vector_key, words, count) ==
+              siphash_bytes(&vector_key, bytes, count * 8));
 }
 END_TEST
 
 START_TEST(derived_keys_differ_by_use_and_by_every_byte_they_are_drawn_from)
 {
     uint8_t bytes[16] = { 0 };
-    struct hash_key one = hash_key_derive(bytes, 1);
-    struct hash_key two = hash_key_derive(bytes, 2);
+    struct siphash_key one = siphash_key_derive(bytes, 1);
+    struct siphash_key two = siphash_key_derive(bytes, 2);
     ck_assert(one.k0 != two.k0 && one.k1 != two.k1 && one.k0 != one.k1);
     for (int i = 0; i < 16; i++) {
         bytes[i] = 1;
-        struct hash_key other = hash_key_derive(bytes, 1);
+        struct siphash_key other = siphash_key_derive(bytes, 1);
         ck_assert_msg(other.k0 != one.k0 && other.k1 != one.k1, "byte %d is ignored", i);
         bytes[i] = 0;
     }

@@ -189,21 +189,21 @@ START_TEST(there_is_room_until_the_last_block_of_the_last_chunk)
     add(&blocks, 1000);
     add(&blocks, 64);
     while (blocks.slab.chunks.count < SLAB_CHUNKS_MAX) {
-        if (!slab_has_room(&blocks.slab, 16))
+        if (!slab_has_space(&blocks.slab, 16))
             ck_abort_msg("no room for chunk %u", blocks.slab.chunks.count + 1);
         memset(array_push(&blocks.slab.chunks, &blocks.memory), 0, sizeof(struct slab_chunk));
     }
-    ck_assert(!slab_has_room(&blocks.slab, 16)); /* would need a chunk */
+    ck_assert(!slab_has_space(&blocks.slab, 16)); /* would need a chunk */
     for (uint32_t count = 1; count < SLAB_CHUNK_SIZE / slab_stride(1000); count++) {
-        ck_assert(slab_has_room(&blocks.slab, 1000));
+        ck_assert(slab_has_space(&blocks.slab, 1000));
         add(&blocks, 1000);
     }
-    ck_assert(!slab_has_room(&blocks.slab, 1000));
-    ck_assert(slab_has_room(&blocks.slab, 64));
+    ck_assert(!slab_has_space(&blocks.slab, 1000));
+    ck_assert(slab_has_space(&blocks.slab, 64));
 
     drop(&blocks, 1); /* the only one of its size: its chunk is another's now */
-    ck_assert(slab_has_room(&blocks.slab, 16));
-    ck_assert(slab_has_room(&blocks.slab, 1000));
+    ck_assert(slab_has_space(&blocks.slab, 16));
+    ck_assert(slab_has_space(&blocks.slab, 1000));
     (void)slab_release(&blocks.slab, &blocks.memory, UINT32_MAX);
     ck_assert_uint_eq(blocks.counting.blocks, 0);
 }

@@ -343,11 +343,11 @@ static void *keep(void *context, const uint8_t *bytes, size_t size)
     return (void *)(uintptr_t)bytes; /* any word of ours */
 }
 
-static void let_go(void *context, void *keeper)
+static void unreference(void *context, void *reference)
 {
     struct keeping *keeping = context;
     for (int i = 0; i < keeping->kept_count; i++) {
-        if (keeping->kept[i] != keeper)
+        if (keeping->kept[i] != reference)
             continue;
         keeping->kept[i] = keeping->kept[--keeping->kept_count];
         return;
@@ -388,7 +388,7 @@ START_TEST(large_values_are_kept_where_they_stand)
     struct kv_allocator allocator = counting_allocator(&keeping.counting);
     allocator.keep = keep;
     allocator.kept_bytes_min = KV_KEPT_BYTES_MIN;
-    allocator.let_go = let_go;
+    allocator.unreference = unreference;
     struct kv *kv = kv_new(&allocator, hash_key), *twin = open_kv(&counting);
     uint8_t *bytes = malloc((size_t)count * 4 * KV_KEPT_BYTES_MIN);
     ck_assert_ptr_nonnull(bytes);
@@ -405,7 +405,7 @@ START_TEST(large_values_are_kept_where_they_stand)
         ck_assert(get(kv, "k", &value));
         ck_assert_uint_eq(value.size, steps[i].value_size);
         ck_assert_int_eq(memcmp(value.bytes, entry + 1, value.size), 0);
-        ck_assert_int_eq(value.keeper != NULL, steps[i].kept > 0);
+        ck_assert_int_eq(value.reference != NULL, steps[i].kept > 0);
         ck_assert_uint_eq(kv_digest(kv), kv_digest(twin));
         kv_stats(kv, &stats);
         kv_stats(twin, &other);
@@ -469,7 +469,7 @@ START_TEST(a_kept_value_is_copied_once_before_it_changes_in_place)
     struct kv_allocator allocator = counting_allocator(&keeping.counting);
     allocator.keep = keep;
     allocator.kept_bytes_min = KV_KEPT_BYTES_MIN;
-    allocator.let_go = let_go;
+    allocator.unreference = unreference;
     struct kv *kv = kv_new(&allocator, hash_key);
     static uint8_t entry[2 * KV_KEPT_BYTES_MIN], before[sizeof(entry)];
     struct kv_value value;
@@ -562,7 +562,7 @@ END_TEST
 
 START_TEST(each_field_of_an_item_shows_in_its_digest)
 {
-    struct hash_key key = digest_key(hash_key);
+    struct siphash_key key = digest_key(hash_key);
     struct digest_item base = { 1, 2, 3, 4, 5, 6, KV_TYPE_SET };
     struct digest_item others[7];
     for (int i = 0; i < 7; i++)

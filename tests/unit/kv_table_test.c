@@ -48,7 +48,7 @@ static uint32_t any(struct bench *bench, uint32_t below)
 
 static uint64_t hash_of(const struct bench *bench, uint32_t key)
 {
-    return hash_bytes(&bench->items.key_hash, (const uint8_t *)&key, sizeof(key));
+    return siphash_bytes(&bench->items.key_hash, (const uint8_t *)&key, sizeof(key));
 }
 
 static uint32_t *find(const struct bench *bench, uint32_t key)

@@ -86,7 +86,7 @@ static bool is_dead(const struct twin *twin, const struct twin_item *item)
 
 static uint64_t twin_key_hash(const struct twin *twin, int i)
 {
-    return hash_bytes(&twin->key_hash, twin->keys[i].bytes, twin->keys[i].size);
+    return siphash_bytes(&twin->key_hash, twin->keys[i].bytes, twin->keys[i].size);
 }
 
 static bool dies_before(const struct twin *twin, int a, int b)
@@ -165,7 +165,7 @@ void twin_copy(struct twin *twin, int i, const struct twin_item *from, uint64_t 
     item.value = copy_of(from->value, from->value_size);
     item.version = ++twin->last_version;
     item.expires_ms = expires_ms;
-    item.in_parts = false;
+    item.is_chunk_hashed = false;
     twin_forget(twin, i);
     twin->items[i] = item;
 }
@@ -275,7 +275,7 @@ uint32_t twin_find(const struct twin_list *list, const struct kv_argument *name)
 
 uint64_t twin_name_hash(const struct twin *twin, const struct kv_argument *name)
 {
-    return hash_bytes(&twin->element_hash, name->bytes, name->size);
+    return siphash_bytes(&twin->element_hash, name->bytes, name->size);
 }
 
 void twin_insert(const struct twin *twin, struct twin_list *list,
@@ -325,11 +325,11 @@ static uint64_t hash_of_value(const struct twin *twin, const struct twin_item *i
 {
     uint64_t sum = 0;
 
-    if (!item->in_parts)
-        return hash_bytes(&twin->value_hash, item->value, item->value_size);
+    if (!item->is_chunk_hashed)
+        return siphash_bytes(&twin->value_hash, item->value, item->value_size);
     for (uint32_t i = 0; i < item->value_size; i += 1024)
-        sum += hash_part(&twin->value_hash, i / 1024, item->value + i,
-                         item->value_size - i < 1024 ? item->value_size - i : 1024);
+        sum += siphash_chunk(&twin->value_hash, i / 1024, item->value + i,
+                             item->value_size - i < 1024 ? item->value_size - i : 1024);
     return sum;
 }
 
@@ -350,7 +350,7 @@ void twin_splice(struct twin_list *list, uint32_t place, uint32_t removed,
 /* In the digest of a list, the hash of the i-th element is multiplied by the i-th power of this. */
 static uint64_t factor_of_lists(void)
 {
-    return (hash_key_derive(twin_hash_key, 5).k0 & ~UINT64_C(7)) | 5;
+    return (siphash_key_derive(twin_hash_key, 5).k0 & ~UINT64_C(7)) | 5;
 }
 
 /* What the digest of an item has of its value. */
@@ -366,10 +366,10 @@ static uint64_t value_hash_of(const struct twin *twin, const struct twin_item *i
         uint64_t hashes[2] = { twin_name_hash(twin, &element->name),
                                twin_name_hash(twin, &element->value) };
         sum += power *
-               (has_values(list.type) ? hash_words(&twin->element_hash, hashes, 2) : hashes[0]);
+               (has_values(list.type) ? siphash_words(&twin->element_hash, hashes, 2) : hashes[0]);
         power *= list.type == KV_TYPE_LIST ? factor_of_lists() : 1;
     }
-    return hash_words(&twin->element_hash, (uint64_t[]){ list.count, sum }, 2);
+    return siphash_words(&twin->element_hash, (uint64_t[]){ list.count, sum }, 2);
 }
 
 /* -- Against a store --------------------------------------------------------------------------- */
@@ -598,9 +598,9 @@ void twin_start(struct twin *twin, uint64_t seed)
 {
     memset(twin, 0, sizeof(*twin));
     twin->random = 0x9e3779b97f4a7c15 + seed;
-    twin->key_hash = hash_key_derive(twin_hash_key, 1);
-    twin->value_hash = hash_key_derive(twin_hash_key, 2);
-    twin->element_hash = hash_key_derive(twin_hash_key, 4);
+    twin->key_hash = siphash_key_derive(twin_hash_key, 1);
+    twin->value_hash = siphash_key_derive(twin_hash_key, 2);
+    twin->element_hash = siphash_key_derive(twin_hash_key, 4);
     twin->digest = digest_key(twin_hash_key);
     twin_use(twin, 0);
     make_pool(twin);
@@ -658,8 +658,9 @@ static void take_item(void *context, const struct kv_item *item)
     ck_assert_uint_lt(item->database, TWIN_DATABASES);
     i += (int)item->database * TWIN_KEYS;
     struct twin_item *then = &image->then.databases[0][0] + i;
-    const struct kv_value value = { item->value,  item->value_size, item->version, item->expires_ms,
-                                    item->keeper, item->type,       item->is_large };
+    const struct kv_value value = { item->value,      item->value_size, item->version,
+                                    item->expires_ms, item->reference,  item->type,
+                                    item->is_large };
     if (image->is_handed_out[i])
         ck_abort_msg("key %d is handed out twice", i);
     if (!then->exists)
@@ -738,7 +739,7 @@ void twin_image_load(const struct twin_image *image, int n, struct kv *kv)
         .expires_ms = item->expires_ms,
         .type = item->type,
         .is_large = item->is_large,
-        .in_parts = item->in_parts,
+        .is_chunk_hashed = item->is_chunk_hashed,
     };
     if (item->is_large) {
         twin_read_list(item, item->type, &list);

@@ -31,7 +31,7 @@ struct twin_item {
     uint8_t *value; /* of a collection: its elements (twin_read_list) */
     uint32_t value_size;
     uint64_t version, expires_ms;
-    bool in_parts; /* how its value is hashed */
+    bool is_chunk_hashed; /* how its value is hashed */
 };
 
 /* A collection of any type: names with values, in its order. */
@@ -53,7 +53,7 @@ struct twin {
     uint64_t clock_ms, last_version;
     int64_t unix_ms;
     uint64_t random;
-    struct hash_key key_hash, value_hash, element_hash, digest;
+    struct siphash_key key_hash, value_hash, element_hash, digest;
 };
 
 void twin_start(struct twin *twin, uint64_t seed);

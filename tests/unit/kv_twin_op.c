@@ -163,18 +163,18 @@ static void put(const struct seen *seen, const uint8_t *value, uint32_t size)
 /* The same value. What it is hashed by stays. */
 static void put_expiry(const struct seen *seen, uint64_t expires_ms)
 {
-    bool in_parts = seen->item->in_parts;
+    bool is_chunk_hashed = seen->item->is_chunk_hashed;
     twin_copy(seen->twin, seen->key, seen->item, expires_ms);
-    seen->twin->items[seen->key].in_parts = in_parts;
+    seen->twin->items[seen->key].is_chunk_hashed = is_chunk_hashed;
 }
 
 /* A long value is hashed in parts from its first change in place on. */
 static void put_part(const struct seen *seen, const uint8_t *value, uint32_t size, bool changes)
 {
     bool in_place = has(seen, KV_IN_PARTS) && seen->size > 1024;
-    bool was_in_parts = seen->item != NULL && seen->item->in_parts;
+    bool was_chunk_hashed = seen->item != NULL && seen->item->is_chunk_hashed;
     put(seen, value, size);
-    seen->twin->items[seen->key].in_parts = in_place && (changes || was_in_parts);
+    seen->twin->items[seen->key].is_chunk_hashed = in_place && (changes || was_chunk_hashed);
 }
 
 static void overwrite(struct seen *seen, int64_t offset, const struct kv_argument *bytes)

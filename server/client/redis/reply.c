@@ -37,7 +37,7 @@ static void put_piece(struct client *client, const struct kv_reply *answer)
     steps_add(&client->clients->owner.steps);
     resp_print(answer, client->session->version, &printed);
     const bool is_short =
-        answer->keeper == NULL && printed.head_size + answer->size + 2 <= sizeof printed.head;
+        answer->reference == NULL && printed.head_size + answer->size + 2 <= sizeof printed.head;
     if (printed.has_bytes && is_short) {
         add(&printed, answer->bytes, answer->size);
         add(&printed, "\r\n", 2);

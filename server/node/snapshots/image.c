@@ -56,10 +56,10 @@ static void *store_keep(void *context, const uint8_t *bytes, size_t size)
     return shared_hold(source->shared);
 }
 
-static void store_let_go(void *context, void *keeper)
+static void store_let_go(void *context, void *reference)
 {
     (void)context;
-    shared_drop(keeper);
+    shared_drop(reference);
 }
 
 /* Larger blocks get their pages from the kernel at once. Most are chunks for items (kv/base/slab.h),
@@ -122,7 +122,7 @@ struct kv_allocator node_store_allocator_from(struct store_source *source)
     allocator.alloc = store_alloc_ready;
     allocator.release = store_release_ready;
     allocator.keep = store_keep;
-    allocator.let_go = store_let_go;
+    allocator.unreference = store_let_go;
     allocator.kept_bytes_min = KV_KEPT_BYTES_MIN;
     return allocator;
 }
@@ -284,11 +284,11 @@ static void save_item(void *context, const struct kv_item *item)
         saver->code = snapshot_save_put(saver->storage, item->key, item->key_size);
     if (saver->code < 0)
         return;
-    if (item->keeper == NULL) {
+    if (item->reference == NULL) {
         saver->code = snapshot_save_put(saver->storage, item->value, item->value_size);
         return;
     }
-    saver->shared = shared_hold(item->keeper);
+    saver->shared = shared_hold(item->reference);
     saver->rest = item->value;
     saver->rest_size = item->value_size;
 }

@@ -94,7 +94,7 @@ static uint64_t hash_lanes(uint64_t hash, const uint8_t *bytes, size_t size)
     return hash_word(hash_word(hash_word(a, b), c), d);
 }
 
-static uint64_t hash_bytes(uint64_t hash, const uint8_t *bytes, size_t size)
+static uint64_t siphash_bytes(uint64_t hash, const uint8_t *bytes, size_t size)
 {
     hash = hash_word(hash, size);
     if (size >= 2 * LANE_BYTES) {
@@ -114,7 +114,7 @@ static uint64_t hash_bytes(uint64_t hash, const uint8_t *bytes, size_t size)
 
 void trace_bytes(struct trace *trace, const void *bytes, size_t size)
 {
-    trace->hash = hash_bytes(hash_word(trace->hash, KIND_BYTES), bytes, size);
+    trace->hash = siphash_bytes(hash_word(trace->hash, KIND_BYTES), bytes, size);
 }
 
 void trace_number(struct trace *trace, uint64_t number)
@@ -152,7 +152,7 @@ void trace_line(struct trace *trace, int node, const char *format, ...)
 
     uint64_t hash = hash_word(trace->hash, KIND_LINE);
     hash = hash_word(hash_word(hash, line->at_ns), (uint64_t)(int64_t)node);
-    trace->hash = hash_bytes(hash, (const uint8_t *)line->text, size);
+    trace->hash = siphash_bytes(hash, (const uint8_t *)line->text, size);
     if (trace->print)
         print_line(stdout, line);
 }

@@ -48,8 +48,8 @@ static inline bool kv_get_key(const struct kv *kv, const struct kv_key *key, str
     const struct kv_item item = kv_item_at(kv, *place.link);
     if (item.expires_ms != 0 && item.expires_ms <= kv->store->clock_ms)
         return false;
-    *value = (struct kv_value){ item.value,  item.value_size, item.version, item.expires_ms,
-                                item.keeper, item.type,       item.is_large };
+    *value = (struct kv_value){ item.value,     item.value_size, item.version, item.expires_ms,
+                                item.reference, item.type,       item.is_large };
     return true;
 }
 

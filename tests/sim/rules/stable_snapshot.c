@@ -43,7 +43,7 @@ static const char *take_blocks(const uint8_t *bytes, size_t size, uint8_t *conte
 struct sums {
     uint8_t hash_key[KV_HASH_KEY_SIZE];
     bool has_key;
-    struct hash_key of_store, of_keys, of_values, of_elements;
+    struct siphash_key of_store, of_keys, of_values, of_elements;
     uint64_t factor_of_lists; /* the hash of the i-th element counts for its i-th power */
     uint64_t empty;           /* all slots, with nothing in them */
     uint64_t slots[KV_ALL_DATABASES][KV_SLOTS]; /* 0 between two snapshots */
@@ -58,10 +58,10 @@ static void take_key(const uint8_t *hash_key)
     memcpy(sums.hash_key, hash_key, sizeof sums.hash_key);
     sums.has_key = true;
     sums.of_store = digest_key(hash_key);
-    sums.of_keys = hash_key_derive(hash_key, 1);
-    sums.of_values = hash_key_derive(hash_key, 2);
-    sums.of_elements = hash_key_derive(hash_key, 4);
-    sums.factor_of_lists = (hash_key_derive(hash_key, 5).k0 & ~UINT64_C(7)) | 5;
+    sums.of_keys = siphash_key_derive(hash_key, 1);
+    sums.of_values = siphash_key_derive(hash_key, 2);
+    sums.of_elements = siphash_key_derive(hash_key, 4);
+    sums.factor_of_lists = (siphash_key_derive(hash_key, 5).k0 & ~UINT64_C(7)) | 5;
     sums.empty = 0;
     for (uint32_t slot = 0; slot < KV_SLOTS; slot++)
         sums.empty += digest_slot(&sums.of_store, slot, 0);
@@ -69,15 +69,15 @@ static void take_key(const uint8_t *hash_key)
 
 static uint64_t hash_of_value(const struct kv_item *item)
 {
-    return item->in_parts
-               ? parts_hash(&sums.of_values, item->value, item->value_size, 0, item->value_size)
-               : hash_bytes(&sums.of_values, item->value, item->value_size);
+    return item->is_chunk_hashed
+               ? chunk_hash(&sums.of_values, item->value, item->value_size, 0, item->value_size)
+               : siphash_bytes(&sums.of_values, item->value, item->value_size);
 }
 
 static uint64_t digest_of(const struct kv_item *item, uint64_t value_hash)
 {
     const struct digest_item digest = {
-        .key_hash = hash_bytes(&sums.of_keys, item->key, item->key_size),
+        .key_hash = siphash_bytes(&sums.of_keys, item->key, item->key_size),
         .value_hash = value_hash,
         .key_size = item->key_size,
         .value_size = item->is_large ? 0 : item->value_size,
@@ -134,12 +134,12 @@ static uint64_t hash_of_element(enum kv_type type, const struct element *element
     const struct kv_argument *name = &element->name;
     const struct kv_argument score = { end - 8, 8 };
     const struct kv_argument *value = type == KV_TYPE_ZSET ? &score : &element->value;
-    const uint64_t hash = hash_bytes(&sums.of_elements, name->bytes, name->size);
+    const uint64_t hash = siphash_bytes(&sums.of_elements, name->bytes, name->size);
 
     if (type == KV_TYPE_SET || type == KV_TYPE_LIST)
         return hash;
-    const uint64_t hashes[] = { hash, hash_bytes(&sums.of_elements, value->bytes, value->size) };
-    return hash_words(&sums.of_elements, hashes, 2);
+    const uint64_t hashes[] = { hash, siphash_bytes(&sums.of_elements, value->bytes, value->size) };
+    return siphash_words(&sums.of_elements, hashes, 2);
 }
 
 static const char *take_part(struct large *large, const struct kv_item *part)
@@ -172,7 +172,7 @@ static const char *add_next(struct digest_whole *whole, const struct kv_item *it
         add_item(whole, item, hash_of_value(item));
     } else if (why == NULL && large->left == 0) {
         const uint64_t words[] = { large->count, large->sum };
-        add_item(whole, &large->item, hash_words(&sums.of_elements, words, 2));
+        add_item(whole, &large->item, siphash_words(&sums.of_elements, words, 2));
     }
     return why;
 }

@@ -116,7 +116,7 @@ static struct hashed *find_hash(const struct hashes *hashes, const struct hashed
 static uint64_t hash_topic(const struct subscriptions *subscriptions, enum subscription_kind kind,
                            const struct kv_argument *name)
 {
-    return hash_bytes(&subscriptions->key, name->bytes, name->size) + kind;
+    return siphash_bytes(&subscriptions->key, name->bytes, name->size) + kind;
 }
 
 static struct topic *find_topic(const struct subscriptions *subscriptions,
@@ -139,7 +139,7 @@ static uint64_t hash_pair(const struct subscriptions *subscriptions, const struc
 {
     const uint64_t words[] = { topic->in_topics.hash, session->client->id };
 
-    return hash_words(&subscriptions->key, words, 2);
+    return siphash_words(&subscriptions->key, words, 2);
 }
 
 static struct subscription *find_pair(const struct subscriptions *subscriptions,
@@ -427,7 +427,7 @@ static void tell(struct client *client, const struct message *message, uint8_t *
     client_put_bytes(client, &(struct kv_reply){
                                  .bytes = message->text,
                                  .size = (uint32_t)message->size,
-                                 .keeper = message->size < LENT_SIZE_MIN ? NULL : message->block,
+                                 .reference = message->size < LENT_SIZE_MIN ? NULL : message->block,
                              });
     client_queue_flush(client);
 }

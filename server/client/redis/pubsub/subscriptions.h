@@ -56,7 +56,7 @@ struct subscription {
 
 /* All subscriptions of a node. All zero, with empty lists: none. */
 struct subscriptions {
-    struct hash_key key; /* drawn with the first subscription */
+    struct siphash_key key; /* drawn with the first subscription */
     struct hashes topics, pairs;
     struct list_link all[SUBSCRIPTION_KINDS];
     struct list_link sessions;    /* that have subscriptions */

@@ -15,10 +15,10 @@ static const struct kv_argument no_group = { (const uint8_t *)"", 0 };
 /* `within`: the database of a key, or the hash of a group's stream. */
 static uint64_t hash_of(const struct node *node, uint64_t within, const struct kv_argument *name)
 {
-    const struct hash_key secret = { load_u64(node->identity.hash_key),
-                                     load_u64(node->identity.hash_key + 8) };
+    const struct siphash_key secret = { load_u64(node->identity.hash_key),
+                                        load_u64(node->identity.hash_key + 8) };
 
-    return hash_part(&secret, within, name->bytes, name->size);
+    return siphash_chunk(&secret, within, name->bytes, name->size);
 }
 
 static struct awaited_key *first_at(const struct awaited_keys *keys, uint64_t hash)
