@@ -26,7 +26,11 @@ subdir('system')
 
 # What ./dev bench runs.
 alias_target('measured', server_exe, spawner_exe, cli_exe, bench_exe, kv_bench, slow_network, slow_flushes,
-  turn_meter)
+  turn_meter, resp_load, turn_clock)
+if not is_sanitized
+  test('bench', find_program('bench/bench_test.py'), args: meson.project_build_root(), suite: 'system', timeout: 600,
+    depends: [server_exe, resp_load, turn_clock, slow_flushes])
+endif
 if get_option('mutants')
   alias_target('hunted', sim_exe, hunters) # what tests/mutants/hunt runs
 endif

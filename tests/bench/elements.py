@@ -1,11 +1,8 @@
 #!/usr/bin/env python3
 """`./dev bench elements`: what collections cost.
 
-    elements.py --build build [--dir DIR] [--rounds N] [--members N] [--only speed|memory|sets|turns]
+    elements.py --build build [--dir DIR] [--rounds N] [--members N] [--only memory|sets|turns]
 
-  speed   commands on one key each, and SET of many, at 50 connections with 16 requests under way, on three nodes, on a
-          Redis that flushes each write, and on one with two replicas (x 3), in turns: the medians of the ratios, and the
-          processor time of a request
   memory  bytes for each of a million elements of 16 bytes, and for a key with five small fields, as one node and Redis
           count them
   sets    processor time of commands that combine two sets of 150,000 members each, by one node and by Redis, in turns
@@ -25,15 +22,14 @@ import time
 
 sys.path.insert(0, str(pathlib.Path(__file__).resolve().parent.parent / "system"))
 from cluster import Cluster, check, cpu_seconds, eventually  # noqa: E402
-from loads import KEYS, VALUE_SIZE, raftkv_bench, redis_benchmark  # noqa: E402
+from loads import raftkv_bench  # noqa: E402
 from machine import measure_build, run  # noqa: E402
 from resp import Resp  # noqa: E402
-from stores import SPEED_HEAD, Redis, beside_redis, compare  # noqa: E402
+from stores import Redis  # noqa: E402
 from turns import LIMIT_US, MeteredCluster, percentile  # noqa: E402
 
 COMBINATIONS = ("zunionstore", "zinterstore", "zdiffstore", "sunionstore", "sinterstore", "sdiffstore", "zrangestore")
 COMBINED_MEMBERS = 150_000
-COMMANDS = ("set", "hset", "lpush", "sadd", "zadd", "zrange")
 # What is measured: the command that adds one, of a name; how many; and the most bytes for each, rounded.
 KEPT = {
     "member of a set": (lambda name: ["SADD", "k", name], 1_000_000, 23),
@@ -42,22 +38,10 @@ KEPT = {
     "element of a list": (lambda name: ["RPUSH", "k", name], 1_000_000, 18),
     "key with 5 fields": (lambda name: ["HSET", name, *(b"%08d" % (i // 2) for i in range(10))], 200_000, None),
 }
-REQUESTS = 100_000  # of one run
 MEMBERS_AT_ONCE, COMMANDS_AT_ONCE = 100, 50
 WRITES = 1024
 LIMITS = {"StoreBytes": 8 << 30, "SnapshotLogBytes": 1 << 40, "LogTailBytes": 1 << 20}
 SETTLED_SECONDS_MAX = 600
-
-
-def measure_speed(build, directory, rounds):
-    with beside_redis(build, directory) as stores:
-        for store in stores:
-            store.warm_up()
-        print(SPEED_HEAD, flush=True)
-        for command in COMMANDS:
-            row, _ = compare(stores, lambda port: redis_benchmark(port, command, 50, 16, VALUE_SIZE, KEYS, REQUESTS)["rate"],
-                             REQUESTS, rounds)
-            print(f"{command:18}{row}", flush=True)
 
 
 @contextlib.contextmanager
@@ -65,10 +49,10 @@ def one_node_and_redis(build, directory):
     """[(a client, the server's process id)]. No snapshot is saved, which would keep old pages for a while."""
     with Cluster(build, 1, limits=LIMITS, directory=directory) as cluster:
         node = cluster.start()
-        redis = Redis(build, directory)
+        redis = Redis(directory)
         try:
             yield [(Resp(port, timeout=SETTLED_SECONDS_MAX), pid)
-                   for port, pid in ((node.client_port, node.pid), (redis.port, *redis.pids()))]
+                   for port, pid in ((node.client_port, node.pid), (redis.port, redis.pid))]
         finally:
             redis.stop()
 
@@ -268,8 +252,6 @@ def measure_turns(build, directory, members):
 
 
 def measure(options, directory):
-    if options.only in (None, "speed"):
-        measure_speed(options.build, directory, options.rounds)
     if options.only in (None, "memory"):
         measure_memory(options.build, directory)
     if options.only in (None, "sets"):
@@ -282,7 +264,7 @@ def main():
     parser = measure_build(__doc__)
     parser.add_argument("--rounds", type=int, default=5, help="of each command (%(default)s)")
     parser.add_argument("--members", type=int, default=10_000_000, help="(%(default)s)")
-    parser.add_argument("--only", choices=("speed", "memory", "sets", "turns"))
+    parser.add_argument("--only", choices=("memory", "sets", "turns"))
     return run(measure, parser.parse_args())
 
 

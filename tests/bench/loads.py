@@ -40,12 +40,10 @@ def resp_bench(build, port, *options, host=HOST):
 
 
 def redis_benchmark(port, mode, connections, depth, value_size, keys, requests, authority=None):
-    """`mode`: one of its tests, or zrange: 100 members of what its test zadd has written. `authority`: the file of who
-    has signed the server's certificate; then it speaks TLS."""
-    test = ["zrange", "myzset", 0, 99] if mode == "zrange" else ["-t", mode]
+    """`mode`: one of its tests. `authority`: the file of who has signed the server's certificate; then it speaks TLS."""
     text = _output(["redis-benchmark", "-h", HOST, "-p", port, "-c", connections, "-P", depth, "-d", value_size,
                     "-r", keys, "-n", requests, "--precision", 3,
-                    *(["--tls", "--cacert", authority] if authority else []), *test], REDIS_BENCHMARK_SECONDS_MAX)
+                    *(["--tls", "--cacert", authority] if authority else []), "-t", mode], REDIS_BENCHMARK_SECONDS_MAX)
     shares = [(float(share), float(ms)) for share, ms in re.findall(r"([\d.]+)% <= ([\d.]+) milliseconds", text)]
     rate = re.search(r"throughput summary: ([\d.]+)", text)
     if rate is None or not shares:

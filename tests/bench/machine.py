@@ -40,13 +40,6 @@ def processor():
     return platform.machine()
 
 
-def machine_cpu_seconds():
-    """Processor time that all have used together. The threads of the kernel that flush are in no process."""
-    with open("/proc/stat", encoding="ascii") as file:
-        user, nice, system, _idle, _waits, interrupts, soft_interrupts, *_ = map(int, file.readline().split()[1:])
-    return (user + nice + system + interrupts + soft_interrupts) / os.sysconf("SC_CLK_TCK")
-
-
 def ended_cpu_seconds():
     """Processor time of the programs that this one has started and that have ended: those that load the stores."""
     used = resource.getrusage(resource.RUSAGE_CHILDREN)

@@ -1,5 +1,8 @@
 bench_exe = executable('raftkv-bench', 'raftkv_bench.c', 'histogram.c', 'load.c', c_args: '-D_GNU_SOURCE',
   include_directories: root_inc, dependencies: cjson_dep)
+resp_load = executable('resp_load', 'resp_load.c', 'histogram.c', c_args: '-D_GNU_SOURCE',
+  include_directories: root_inc)
+turn_clock = shared_module('turn_clock', 'turn_clock.c', override_options: ['b_sanitize=none', 'b_coverage=false'])
 kv_bench = executable('kv_bench', 'kv_bench.c', c_args: '-D_GNU_SOURCE', include_directories: root_inc,
   link_with: kv_lib)
 slow_network = executable('slow_network', 'slow_network.c', c_args: '-D_GNU_SOURCE')

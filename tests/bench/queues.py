@@ -1,10 +1,8 @@
 #!/usr/bin/env python3
 """`./dev bench queues`: what a queue of jobs costs, on three nodes.
 
-    queues.py --build build [--dir DIR] [--rounds N] [--only rate|latency|idle] [--check]
+    queues.py --build build [--dir DIR] [--rounds N] [--only latency|idle] [--check]
 
-  rate      jobs a second from 50 producers to 50 workers, by LPUSH and BRPOP, and by XADD and XREADGROUP, beside a Redis that
-            flushes each write, and one with two replicas (x 3): in turns, the medians of the ratios; and the processor time of a job
   latency   how long a job takes from LPUSH to the worker that waits for it, and a write to its answer: at the leader, at a
             follower
   idle      what 10,000 clients that wait take in memory, and add to the log and to the turns of the nodes
@@ -13,24 +11,15 @@ With --check the exit code is 1 if one of the promises is not kept that stand be
 
 import pathlib
 import select
-import subprocess
 import sys
 import time
 
 sys.path.insert(0, str(pathlib.Path(__file__).resolve().parent.parent / "system"))
-from cluster import HOST, Cluster, check, percentile, rss_bytes  # noqa: E402
+from cluster import Cluster, percentile, rss_bytes  # noqa: E402
 from machine import measure_build, run  # noqa: E402
 from resp import Resp, encode  # noqa: E402
-from stores import SPEED_HEAD, beside_redis, compare  # noqa: E402
 
-WORKERS = 50
-JOBS = 20_000  # of one run
 JOB = "x" * 128
-WAYS = {
-    "LPUSH, BRPOP": (["LPUSH", "jobs", JOB], ["BRPOP", "jobs", 0]),
-    "XADD, XREADGROUP": (["XADD", "stream", "*", "job", JOB],
-                         ["XREADGROUP", "GROUP", "workers", "one", "COUNT", 1, "BLOCK", 0, "STREAMS", "stream", ">"]),
-}
 ROUND_TRIPS = 500
 WAITS = 10_000
 IDLE_SECONDS = 3
@@ -44,34 +33,6 @@ class Promises:
     def show(self, figure, promise, holds):
         self.are_kept &= holds
         print(f"{figure}   {'kept' if holds else 'BROKEN'}: {promise}", flush=True)
-
-
-# -- rate --------------------------------------------------------------------------------------
-
-
-def start_load(port, command):
-    return subprocess.Popen([str(word) for word in ("redis-benchmark", "-h", HOST, "-p", port, "-c", WORKERS, "-n", JOBS, "--csv",
-                                                    *command)], stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True)
-
-
-def jobs_a_second(port, bring, take):
-    with Resp(port) as client:
-        client.ask("FLUSHALL")
-        client.ask("XGROUP", "CREATE", "stream", "workers", "$", "MKSTREAM")
-    began = time.monotonic()
-    loads = [start_load(port, take), start_load(port, bring)]
-    told = [load.communicate(timeout=120)[0] for load in loads]
-    seconds = time.monotonic() - began
-    check(all(load.returncode == 0 for load in loads), f"redis-benchmark ends well: {[text[-200:] for text in told]}")
-    return JOBS / seconds
-
-
-def measure_rate(build, directory, rounds, promises):
-    with beside_redis(build, directory) as stores:
-        print(SPEED_HEAD, flush=True)
-        for name, (bring, take) in WAYS.items():
-            row, ratio = compare(stores, lambda port: jobs_a_second(port, bring, take), JOBS, rounds)
-            promises.show(f"{name:18}{row}", "at least as many as Redis", ratio >= 1)
 
 
 # -- latency -----------------------------------------------------------------------------------
@@ -150,8 +111,6 @@ def measure_idle(build, directory, promises):
 
 def measure(options, directory):
     promises = Promises()
-    if options.only in (None, "rate"):
-        measure_rate(options.build, directory, options.rounds, promises)
     if options.only in (None, "latency"):
         measure_latency(options.build, directory, options.rounds, promises)
     if options.only in (None, "idle"):
@@ -162,7 +121,7 @@ def measure(options, directory):
 def main():
     parser = measure_build(__doc__)
     parser.add_argument("--rounds", type=int, default=5, help="(%(default)s)")
-    parser.add_argument("--only", choices=("rate", "latency", "idle"))
+    parser.add_argument("--only", choices=("latency", "idle"))
     parser.add_argument("--check", action="store_true", help="exit with 1 if a promise is broken")
     return run(measure, parser.parse_args())
 

@@ -1,5 +1,5 @@
-"""What was measured, as Markdown: for the terminal, for docs/performance.md, which has one screen, and for
-results.md beside this file, which has all tables."""
+"""What was measured, as Markdown: for the terminal, for docs/performance.md, and for results.md beside this file, which has
+the special cases."""
 
 import os
 import pathlib
@@ -8,6 +8,16 @@ import re
 ROOT = pathlib.Path(__file__).resolve().parents[2]
 PAGE, README = ROOT / "docs" / "performance.md", ROOT / "README.md"
 RESULTS = ROOT / "tests" / "bench" / "results.md"
+
+Row = dict[str, str]  # by the heads of the columns; the first names the row
+
+
+def aligned(rows: list[Row]) -> str:
+    """For the terminal."""
+    lines = [[field.replace("`", "") for field in line] for line in [*rows[:1], *map(dict.values, rows)]]
+    widths = [max(map(len, column)) for column in zip(*lines)]
+    return "\n".join("  ".join(field.rjust(width) if i else field.ljust(width)
+                               for i, (field, width) in enumerate(zip(line, widths))) for line in lines)
 
 
 def table(head, rows):
@@ -48,6 +58,18 @@ def replace_figures(file, sentence, *figures):
     if count != 1:
         print(f"{file.name} does not say: {sentence.format(*figures)}")
     _write(file, after)
+
+
+def replace_rows(file: pathlib.Path, heading: str, rows: list[Row], caption: str) -> None:
+    """In the first table under this heading, each row takes the place of the one with its name, or is added. The
+    caption takes that of the next line that begins with "Measured"."""
+    text = file.read_text(encoding="utf-8")
+    found = re.search(rf"^## {re.escape(heading)}\n(?:[^|#].*\n|\n)*((?:\|.*\n)+)\nMeasured .*\n", text, re.M)
+    if found is None:
+        raise SystemExit(f"{file} has no table with a caption under '{heading}'")
+    lines = {line.split("|")[1].strip(): line for line in found[1].splitlines()}
+    lines.update({next(iter(row.values())): f"| {' | '.join(row.values())} |" for row in rows})
+    _write(file, text[:found.start(1)] + "\n".join(lines.values()) + f"\n\n{caption}\n" + text[found.end():])
 
 
 def replace_section(file, heading, text):

@@ -117,12 +117,12 @@ def measure_tls(options):
         cluster.write_config("server.json")
         cluster.start()
         tls_port = free_ports(1)[0]
-        redis = Redis(options.build, directory, settings=[
+        redis = Redis(directory, settings=[
             "--tls-port", tls_port, "--tls-auth-clients", "no", "--tls-cert-file", folder / "node.crt",
             "--tls-key-file", folder / "node.key", "--tls-ca-cert-file", folder / "ca.crt"])
         leader = cluster.leader()
         places = {("raftkv", False): (leader.client_port, leader.pid), ("raftkv", True): (leader.client_port, leader.pid),
-                  ("Redis", False): (redis.port, redis.process.pid), ("Redis", True): (tls_port, redis.process.pid)}
+                  ("Redis", False): (redis.port, redis.pid), ("Redis", True): (tls_port, redis.pid)}
         try:
             for _ in range(options.rounds):
                 for depth, requests in TLS_REQUESTS.items():

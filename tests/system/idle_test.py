@@ -1,7 +1,7 @@
 #!/usr/bin/env python3
 """An idle cluster sleeps: its nodes wake for heartbeats and for nothing else. Turns of the loop are
 counted, which are the same on every machine; what they cost in processor time is not, and
-`./dev bench --check` measures that on a quiet one. Here it only must not be out of all proportion.
+`./dev bench failover --check` measures that on a quiet one. Here it only must not be out of all proportion.
 RAFTKV_IDLE_SECONDS: for how long."""
 
 import contextlib
