@@ -11,7 +11,7 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-#include "cli/net/resp_client.h"
+#include "cli/resp/resp_client.h"
 #include "cli/terminal/escape.h"
 #include "cli/terminal/line_reader.h"
 #include "cli/terminal/progress.h"

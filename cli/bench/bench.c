@@ -6,7 +6,7 @@
 #include <string.h>
 
 #include "cli/bench/samples.h"
-#include "cli/net/resp_client.h"
+#include "cli/resp/resp_client.h"
 #include "cli/terminal/progress.h"
 
 #define CLIENTS 20

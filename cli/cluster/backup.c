@@ -4,8 +4,8 @@
 #include <string.h>
 #include <time.h>
 
+#include "cli/cluster/admin_client.h"
 #include "cli/cluster/chown.h"
-#include "cli/net/admin_client.h"
 #include "cli/terminal/progress.h"
 #include "server/node/node.h"
 

@@ -11,10 +11,10 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "cli/export/pace.h"
+#include "cli/cluster/admin_client.h"
 #include "cli/keys/scan.h"
-#include "cli/net/admin_client.h"
-#include "cli/net/resp_client.h"
+#include "cli/resp/pace.h"
+#include "cli/resp/resp_client.h"
 #include "cli/terminal/columns.h"
 #include "kv/base/siphash.h"
 

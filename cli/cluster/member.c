@@ -8,8 +8,8 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "cli/export/pace.h"
-#include "cli/net/admin_client.h"
+#include "cli/cluster/admin_client.h"
+#include "cli/resp/pace.h"
 #include "cli/status/judge.h"
 #include "cli/status/links.h"
 #include "cli/status/status.h"

@@ -11,7 +11,7 @@
  *     # end: 4 keys
  *
  * Each line is a command as a user types it. A collection has a line for each element; a stream has
- * those with which Redis makes it (cli/export/read_stream.h). --ttl is the remaining time to live, which
+ * those with which Redis makes it (cli/keys/read_stream.h). --ttl is the remaining time to live, which
  * continues at the import, as does the time for which an entry of a stream was idle. The last line shows that the export is
  * complete. */
 #include <errno.h>
@@ -28,9 +28,9 @@
 #include <unistd.h>
 
 #include "cli/cli.h"
-#include "cli/export/word_list.h"
 #include "cli/keys/scan.h"
-#include "cli/net/resp_client.h"
+#include "cli/resp/resp_client.h"
+#include "cli/resp/word_list.h"
 #include "cli/terminal/escape.h"
 #include "server/os/os_linux.h"
 

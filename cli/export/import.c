@@ -15,8 +15,8 @@
 #include <sys/stat.h>
 
 #include "cli/cli.h"
-#include "cli/export/pace.h"
-#include "cli/net/resp_client.h"
+#include "cli/resp/pace.h"
+#include "cli/resp/resp_client.h"
 #include "cli/terminal/escape.h"
 #include "cli/terminal/line_reader.h"
 #include "cli/terminal/progress.h"

@@ -7,9 +7,9 @@
 #include <unistd.h>
 
 #include "cli/cli.h"
-#include "cli/export/word_list.h"
 #include "cli/keys/scan.h"
-#include "cli/net/resp_client.h"
+#include "cli/resp/resp_client.h"
+#include "cli/resp/word_list.h"
 #include "cli/terminal/escape.h"
 
 #define VALUE_SIZE_MAX (64u << 20) /* the highest limit that a node can have (ValueBytes) */

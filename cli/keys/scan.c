@@ -3,10 +3,10 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "cli/export/pace.h"
-#include "cli/export/read_collection.h"
-#include "cli/export/word_list.h"
-#include "cli/net/resp_client.h"
+#include "cli/keys/read_collection.h"
+#include "cli/resp/pace.h"
+#include "cli/resp/resp_client.h"
+#include "cli/resp/word_list.h"
 #include "cli/terminal/progress.h"
 
 #define KEYS_AT_ONCE "1024"

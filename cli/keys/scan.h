@@ -1,6 +1,6 @@
 /* Visits all keys of the store in no particular order. A key that exists during the whole walk is
- * visited once. A collection is visited as it was at one moment (cli/export/read_collection.h), element by
- * element; a stream as the commands that make it (cli/export/read_stream.h).
+ * visited once. A collection is visited as it was at one moment (cli/keys/read_collection.h), element by
+ * element; a stream as the commands that make it (cli/keys/read_stream.h).
  *
  * Memory is bounded by one value or collection, and about a thousand keys. If the node goes away,
  * the walk continues with another one. */
@@ -10,7 +10,7 @@
 #include <stdio.h>
 
 #include "cli/cli.h"
-#include "cli/net/resp_client.h"
+#include "cli/resp/resp_client.h"
 
 enum walk_type { WALK_STRING, WALK_HASH, WALK_SET, WALK_LIST, WALK_SORTED_SET, WALK_STREAM };
 
@@ -19,7 +19,7 @@ struct walk_item {
     size_t key_size;
     /* Set only if the walk wants values. */
     /* Of a hash: that of the field; of a sorted set: the score; of a stream: the words that follow
-     * the key (cli/export/word_list.h); or NULL. */
+     * the key (cli/resp/word_list.h); or NULL. */
     const uint8_t *value;
     size_t value_size;
     uint64_t version; /* strings only */

@@ -7,8 +7,8 @@
 #include <string.h>
 
 #include "cli/cli.h"
-#include "cli/export/pace.h"
-#include "cli/net/resp_client.h"
+#include "cli/resp/pace.h"
+#include "cli/resp/resp_client.h"
 #include "kv/base/glob.h"
 #include "kv/op/op.h"
 

@@ -1,7 +1,7 @@
 /* Words of any bytes in a buffer, one after the other, each after its size. */
 #pragma once
 
-#include "cli/net/resp_client.h"
+#include "cli/resp/resp_client.h"
 
 void words_add(struct buffer *words, const void *bytes, size_t size);
 /* Returns the word at `*offset`, borrowed, and moves `*offset` behind it. */

@@ -1,4 +1,4 @@
-#include "cli/net/resp_client.h"
+#include "cli/resp/resp_client.h"
 
 #include <assert.h>
 #include <errno.h>
@@ -6,7 +6,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 
-#include "cli/export/pace.h"
+#include "cli/resp/pace.h"
 
 #define NS_PER_MS 1000000u
 /* A node that takes longer to answer a PING is frozen or busy: the next one is tried. */

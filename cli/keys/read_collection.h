@@ -13,7 +13,7 @@
 #pragma once
 
 #include "cli/keys/scan.h"
-#include "cli/net/resp_client.h"
+#include "cli/resp/resp_client.h"
 
 #define COLLECTION_PAGE 1024
 
@@ -25,8 +25,8 @@ struct collection {
     bool is_mixed;       /* its pages may be of different moments */
     enum walk_type type; /* WALK_STRING: the key has become one */
     int64_t ttl_ms;      /* -1: it never expires */
-    /* cli/export/word_list.h: members or elements; fields with their values, members with their scores; or the
-     * commands of a stream (cli/export/read_stream.h). Empty: the key is gone. */
+    /* cli/resp/word_list.h: members or elements; fields with their values, members with their scores; or the
+     * commands of a stream (cli/keys/read_stream.h). Empty: the key is gone. */
     struct buffer words;
 };
 

@@ -10,9 +10,9 @@
  * deleted are left out, since XCLAIM drops them. */
 #pragma once
 
-#include "cli/net/resp_client.h"
+#include "cli/resp/resp_client.h"
 
-/* A command is a word of a buffer (cli/export/word_list.h) that has words itself: its name; for how many ms the
+/* A command is a word of a buffer (cli/resp/word_list.h) that has words itself: its name; for how many ms the
  * entry was idle, or ""; and what follows the key.
  *
  * Adds the commands of the stream, which is read in parts of at most `most` entries. False: `error` is

@@ -1,4 +1,4 @@
-#include "cli/export/word_list.h"
+#include "cli/resp/word_list.h"
 
 #include <stdlib.h>
 

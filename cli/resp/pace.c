@@ -2,7 +2,7 @@
  * long a batch took, including the time that it waited for others. The shortest of the last batches
  * waited least, so its time is the best estimate. The rest is six times as long; nine times after
  * writes, since some nodes are still busy with them when the answer comes. */
-#include "cli/export/pace.h"
+#include "cli/resp/pace.h"
 
 #include <time.h>
 

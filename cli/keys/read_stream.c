@@ -1,10 +1,10 @@
-#include "cli/export/read_stream.h"
+#include "cli/keys/read_stream.h"
 
 #include <inttypes.h>
 #include <stdio.h>
 #include <stdlib.h>
 
-#include "cli/export/word_list.h"
+#include "cli/resp/word_list.h"
 
 #define NUMBER_SIZE 24
 #define STREAM_ID_SIZE 44

@@ -1,11 +1,11 @@
-#include "cli/export/read_collection.h"
+#include "cli/keys/read_collection.h"
 
 #include <inttypes.h>
 #include <stdio.h>
 #include <stdlib.h>
 
-#include "cli/export/read_stream.h"
-#include "cli/export/word_list.h"
+#include "cli/keys/read_stream.h"
+#include "cli/resp/word_list.h"
 
 #define CURSOR_SIZE_MAX 24
 #define TTL_NEVER (-1)

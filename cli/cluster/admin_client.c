@@ -1,9 +1,9 @@
-#include "cli/net/admin_client.h"
+#include "cli/cluster/admin_client.h"
 
 #include <stdio.h>
 #include <string.h>
 
-#include "cli/export/pace.h"
+#include "cli/resp/pace.h"
 #include "cli/status/cluster.h"
 #include "cli/terminal/progress.h"
 
