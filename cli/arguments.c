@@ -203,13 +203,14 @@ static void write_lower(const char *word, char lower[static WORD_MAX + 1])
 
 static int refuse_command(const struct arguments *arguments, struct error *error)
 {
+    const struct cli_syntax *syntax = arguments->syntax;
     char lower[WORD_MAX + 1];
 
     write_lower(arguments->words[0], lower);
-    for (int i = 0; i < cli_habit_count; i++)
-        if (has_word(cli_habits[i].words, lower))
+    for (int i = 0; i < syntax->habit_count; i++)
+        if (has_word(syntax->habits[i].words, lower))
             return error_set(error, -EINVAL, "unknown command '%s': %s", arguments->words[0],
-                             cli_habits[i].hint);
+                             syntax->habits[i].hint);
 
     const char *nearest = NULL;
     int nearest_distance = INT_MAX;
@@ -218,9 +219,9 @@ static int refuse_command(const struct arguments *arguments, struct error *error
 
     (void)snprintf(both, sizeof both, "%.*s%s%.*s", WORD_MAX, arguments->words[0],
                    has_second ? " " : "", WORD_MAX, has_second ? arguments->words[1] : "");
-    for (int i = 0; i < cli_command_count; i++) {
-        bool has_two_words = strchr(cli_commands[i].name, ' ') != NULL;
-        take_nearer(has_two_words ? both : arguments->words[0], cli_commands[i].name, &nearest,
+    for (int i = 0; i < syntax->command_count; i++) {
+        bool has_two_words = strchr(syntax->commands[i].name, ' ') != NULL;
+        take_nearer(has_two_words ? both : arguments->words[0], syntax->commands[i].name, &nearest,
                     &nearest_distance);
     }
     return refuse_unknown("command",
@@ -238,14 +239,15 @@ bool arguments_is_group(const char *word, const struct cli_command *command)
 /* Refuses "member" alone, or "member" before an unknown word. */
 static int refuse_second_word(const struct arguments *arguments, struct error *error)
 {
+    const struct cli_syntax *syntax = arguments->syntax;
     const char *word = arguments->words[0];
     char list[256] = "";
     size_t used = 0;
 
-    for (int i = 0; i < cli_command_count; i++) {
-        if (arguments_is_group(word, &cli_commands[i]) && used + LETTERS_MAX < sizeof list)
+    for (int i = 0; i < syntax->command_count; i++) {
+        if (arguments_is_group(word, &syntax->commands[i]) && used + LETTERS_MAX < sizeof list)
             used += (size_t)snprintf(list + used, sizeof list - used, "%s%s", used > 0 ? ", " : "",
-                                     cli_commands[i].name + strlen(word) + 1);
+                                     syntax->commands[i].name + strlen(word) + 1);
     }
     if (used == 0 || arguments->count > 1)
         return refuse_command(arguments, error);
@@ -254,14 +256,15 @@ static int refuse_second_word(const struct arguments *arguments, struct error *e
 
 static int take_command(struct arguments *arguments, struct error *error)
 {
+    const struct cli_syntax *syntax = arguments->syntax;
     bool wants_help = arguments->values[OPTION_HELP] != NULL && arguments->count == 1;
     int used = 0;
 
-    for (int i = 0; i < cli_command_count && used == 0; i++) {
-        used = match(&cli_commands[i], arguments->words, arguments->count);
+    for (int i = 0; i < syntax->command_count && used == 0; i++) {
+        used = match(&syntax->commands[i], arguments->words, arguments->count);
         if (used > 0)
-            arguments->command = &cli_commands[i];
-        else if (wants_help && arguments_is_group(arguments->words[0], &cli_commands[i]))
+            arguments->command = &syntax->commands[i];
+        else if (wants_help && arguments_is_group(arguments->words[0], &syntax->commands[i]))
             return 0;
     }
     if (used == 0)
@@ -313,9 +316,10 @@ static int check_count(const struct arguments *arguments, struct error *error)
     return error_set(error, -EINVAL, "expected: raftkv %s %s", command->name, command->arguments);
 }
 
-int arguments_parse(int count, char **words, struct arguments *arguments, struct error *error)
+int arguments_parse(const struct cli_syntax *syntax, int count, char **words,
+                    struct arguments *arguments, struct error *error)
 {
-    struct arguments parsed = { 0 };
+    struct arguments parsed = { .syntax = syntax };
 
     int code = take_options(count, words, &parsed, error);
     if (code < 0)

@@ -6,10 +6,11 @@
 
 #include <stdbool.h>
 
-#include "cli/commands.h"
+#include "cli/syntax.h"
 #include "server/base/error.h"
 
 struct arguments {
+    const struct cli_syntax *syntax;   /* by which they were parsed */
     const struct cli_command *command; /* NULL: no command was given */
     const char
         *values[OPTION_COUNT]; /* by option. NULL: not given; "": given without a value. Borrowed */
@@ -19,7 +20,8 @@ struct arguments {
 
 /* Changes the order of `words`. Returns 0, or -EINVAL with a line in `error`. With --help, `help`
  * or --version, arguments may be missing. */
-int arguments_parse(int count, char **words, struct arguments *arguments, struct error *error);
+int arguments_parse(const struct cli_syntax *syntax, int count, char **words,
+                    struct arguments *arguments, struct error *error);
 
 /* Whether `word` is the first of the two words in the command's name, as "member" is in "member
  * add". */

@@ -11,7 +11,6 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-#include "cli/resp/resp_client.h"
 #include "cli/terminal/escape.h"
 #include "cli/terminal/line_reader.h"
 #include "cli/terminal/progress.h"
@@ -21,19 +20,6 @@
 #define TIMEOUT_MS 5000
 #define NS_PER_MS 1000000u
 #define LINE_MAX_SIZE 4096
-
-int cli_read_word(struct cli *cli, int i, struct store_word *word)
-{
-    char *text = cli->arguments.words[i];
-    struct error error;
-
-    *word = (struct store_word){ text, strlen(text) };
-    if (cli_value(cli, OPTION_RAW) != NULL)
-        return 0;
-    if (escape_read(text, (uint8_t *)text, &word->size, &error) < 0)
-        return cli_say(CLI_MISUSED, "%s", error.text);
-    return 0;
-}
 
 void cli_print_word(const struct cli *cli, const uint8_t *bytes, size_t size)
 {
@@ -162,7 +148,6 @@ int cli_begin(struct cli *cli, struct os *os, const struct arguments *arguments)
 
 void cli_end(struct cli *cli)
 {
-    store_free(cli->store);
     network_release(&cli->network);
 }
 

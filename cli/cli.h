@@ -68,10 +68,6 @@ int cli_read_config(struct cli *cli);
  * printing the reason. */
 int cli_read_server(struct cli *cli, int i, uint32_t *id);
 
-/* Converts argument `i` from text to bytes, in place, unless --raw was given. Returns like
- * cli_find_nodes(). */
-struct store_word;
-int cli_read_word(struct cli *cli, int i, struct store_word *word);
 /* Prints one of several words in a line, for a reader at a terminal or for the next program. */
 void cli_print_word(const struct cli *cli, const uint8_t *bytes, size_t size);
 

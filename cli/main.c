@@ -5,8 +5,10 @@
 #include <string.h>
 
 #include "cli/cli.h"
+#include "cli/commands.h"
 #include "cli/help/help.h"
 #include "cli/repl.h"
+#include "cli/resp/resp_client.h"
 #include "server/os/os_linux.h"
 
 /* Restores the usual effect of signals, which os_linux_new() has changed for a server: SIGINT,
@@ -24,6 +26,7 @@ static int run_command(struct os *os, const struct arguments *arguments)
     int code = cli_begin(&cli, os, arguments);
     if (code == 0)
         code = arguments->command != NULL ? arguments->command->run(&cli) : run_lines(&cli);
+    store_free(cli.store);
     cli_end(&cli);
     return code;
 }
@@ -33,7 +36,7 @@ static int run(struct os *os, int count, char **words)
     struct arguments arguments;
     struct error error;
 
-    if (arguments_parse(count, words, &arguments, &error) < 0)
+    if (arguments_parse(&cli_syntax, count, words, &arguments, &error) < 0)
         return cli_say(CLI_MISUSED, "%s", error.text);
     return help_answer(stdout, &arguments) ? CLI_DONE : run_command(os, &arguments);
 }

@@ -5,6 +5,7 @@
 #include <unistd.h>
 
 #include "cli/cli.h"
+#include "cli/commands.h"
 #include "cli/help/help.h"
 #include "cli/terminal/editor.h"
 #include "cli/terminal/escape.h"
@@ -19,7 +20,7 @@ static int run_words(struct cli *cli, int count, char **words)
     struct arguments arguments;
     struct error error;
 
-    if (arguments_parse(count, words, &arguments, &error) < 0)
+    if (arguments_parse(&cli_syntax, count, words, &arguments, &error) < 0)
         return cli_say(CLI_MISUSED, "%s", error.text);
     if (help_answer(stdout, &arguments))
         return CLI_DONE;
@@ -63,7 +64,7 @@ static bool take_line(struct cli *cli, char *line, size_t size, int *code)
 
 static int run_typed(struct cli *cli)
 {
-    struct editor *editor = editor_new("raftkv> ");
+    struct editor *editor = editor_new("raftkv> ", &cli_syntax);
     int code = 0;
     size_t size;
     char *line;

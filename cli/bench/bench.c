@@ -5,6 +5,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "cli/bench/run.h"
 #include "cli/bench/samples.h"
 #include "cli/resp/resp_client.h"
 #include "cli/terminal/progress.h"

@@ -6,6 +6,7 @@
 
 #include "cli/cluster/admin_client.h"
 #include "cli/cluster/chown.h"
+#include "cli/cluster/run.h"
 #include "cli/terminal/progress.h"
 #include "server/node/node.h"
 

@@ -6,6 +6,7 @@
 
 #include "cli/bench/samples.h"
 #include "cli/cli.h"
+#include "cli/cluster/run.h"
 #include "cli/terminal/progress.h"
 #include "server/node/node.h"
 #include "server/os/os_linux.h"

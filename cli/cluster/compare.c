@@ -12,6 +12,7 @@
 #include <string.h>
 
 #include "cli/cluster/admin_client.h"
+#include "cli/cluster/run.h"
 #include "cli/keys/scan.h"
 #include "cli/resp/pace.h"
 #include "cli/resp/resp_client.h"

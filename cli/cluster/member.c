@@ -9,6 +9,7 @@
 #include <unistd.h>
 
 #include "cli/cluster/admin_client.h"
+#include "cli/cluster/run.h"
 #include "cli/resp/pace.h"
 #include "cli/status/judge.h"
 #include "cli/status/links.h"

@@ -6,6 +6,7 @@
 
 #include "cli/cli.h"
 #include "cli/cluster/chown.h"
+#include "cli/cluster/run.h"
 #include "cli/help/help.h"
 #include "cli/terminal/progress.h"
 #include "server/node/survivor.h"

@@ -6,6 +6,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "cli/cluster/run.h"
 #include "cli/resp/word_list.h"
 #include "cli/terminal/escape.h"
 #include "cli/terminal/line_reader.h"

@@ -28,6 +28,7 @@
 #include <unistd.h>
 
 #include "cli/cli.h"
+#include "cli/export/run.h"
 #include "cli/keys/scan.h"
 #include "cli/resp/resp_client.h"
 #include "cli/resp/word_list.h"

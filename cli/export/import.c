@@ -15,6 +15,8 @@
 #include <sys/stat.h>
 
 #include "cli/cli.h"
+#include "cli/export/run.h"
+#include "cli/keys/run.h"
 #include "cli/resp/pace.h"
 #include "cli/resp/resp_client.h"
 #include "cli/terminal/escape.h"
@@ -244,7 +246,7 @@ static int take_words(struct import *import, int count, char **texts, struct sto
 
     if (is_about_stream(texts[0]))
         return add_command(import, count, texts, words);
-    if (arguments_parse(count, texts, &arguments, &error) < 0)
+    if (arguments_parse(import->cli->arguments.syntax, count, texts, &arguments, &error) < 0)
         return refuse_line(import, error.text);
     if (arguments.command == NULL ||
         (arguments.command->run != run_set && arguments.command->run != run_hset &&

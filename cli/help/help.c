@@ -1,4 +1,5 @@
 #include "cli/help/help.h"
+#include "cli/commands.h"
 
 #include <stdbool.h>
 #include <string.h>

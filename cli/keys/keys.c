@@ -7,6 +7,7 @@
 #include <unistd.h>
 
 #include "cli/cli.h"
+#include "cli/keys/run.h"
 #include "cli/keys/scan.h"
 #include "cli/resp/resp_client.h"
 #include "cli/resp/word_list.h"
@@ -267,7 +268,6 @@ int run_xadd(struct cli *cli)
     return put_element(cli, "XADD");
 }
 
-/* Sends a DEL for each key: older nodes do not know a DEL of several keys. */
 int run_del(struct cli *cli)
 {
     struct store_answer answer;

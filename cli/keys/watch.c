@@ -7,6 +7,7 @@
 #include <string.h>
 
 #include "cli/cli.h"
+#include "cli/keys/run.h"
 #include "cli/resp/pace.h"
 #include "cli/resp/resp_client.h"
 #include "kv/base/glob.h"

@@ -7,6 +7,7 @@
 #include <stdlib.h>
 
 #include "cli/resp/pace.h"
+#include "cli/terminal/escape.h"
 
 #define NS_PER_MS 1000000u
 /* A node that takes longer to answer a PING is frozen or busy: the next one is tried. */
@@ -29,6 +30,19 @@ void store_free(struct store *store)
     if (store != NULL)
         connection_close(&store->connection);
     free(store);
+}
+
+int cli_read_word(struct cli *cli, int i, struct store_word *word)
+{
+    char *text = cli->arguments.words[i];
+    struct error error;
+
+    *word = (struct store_word){ text, strlen(text) };
+    if (cli_value(cli, OPTION_RAW) != NULL)
+        return 0;
+    if (escape_read(text, (uint8_t *)text, &word->size, &error) < 0)
+        return cli_say(CLI_MISUSED, "%s", error.text);
+    return 0;
 }
 
 /* -- Requests ---------------------------------------------------------------------------------- */

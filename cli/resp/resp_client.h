@@ -38,6 +38,10 @@ struct store_word {
         text, sizeof(text) - 1 \
     }
 
+/* Converts argument `i` of the command from text to bytes, in place, unless --raw was given. Returns
+ * 0, or an exit code after printing the reason. */
+int cli_read_word(struct cli *cli, int i, struct store_word *word);
+
 enum store_answer_type {
     STORE_WORD,  /* OK, PONG */
     STORE_ERROR, /* an error code and a sentence */
@@ -54,7 +58,7 @@ struct store_answer {
     size_t size;
 };
 
-/* Returns the store of `cli`. The first call makes it; cli_end() frees it. */
+/* Returns the client of `cli`. The first call makes it; the caller of cli_end() frees it. */
 struct store *store_of(struct cli *cli);
 void store_free(struct store *store); /* accepts NULL */
 

@@ -7,6 +7,7 @@
 #include "cli/secure/authority.h"
 #include "cli/secure/folder.h"
 #include "cli/secure/names.h"
+#include "cli/secure/run.h"
 #include "cli/secure/steps.h"
 #include "server/base/date.h"
 

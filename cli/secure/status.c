@@ -2,6 +2,7 @@
 
 #include "cli/cli.h"
 #include "cli/secure/closing.h"
+#include "cli/secure/run.h"
 
 int run_secure_status(struct cli *cli)
 {

@@ -7,6 +7,7 @@
 
 #include "cli/cli.h"
 #include "cli/status/judge.h"
+#include "cli/status/run.h"
 #include "cli/status/survey.h"
 #include "cli/terminal/columns.h"
 #include "cli/terminal/escape.h"

@@ -7,6 +7,7 @@
 #include <termios.h>
 #include <unistd.h>
 
+#include "cli/status/run.h"
 #include "cli/status/screen.h"
 #include "cli/status/status.h"
 

@@ -5,9 +5,12 @@
 
 #include <stddef.h>
 
+#include "cli/syntax.h"
+
 struct editor; /* opaque */
 
-struct editor *editor_new(const char *prompt);
+/* Tab completes the commands of `syntax`, which is borrowed. */
+struct editor *editor_new(const char *prompt, const struct cli_syntax *syntax);
 /* Returns the next line, with a NUL after its `size` bytes, borrowed until the next call; NULL at
  * the end of the input. */
 char *editor_line(struct editor *editor, size_t *size);

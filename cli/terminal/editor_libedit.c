@@ -5,24 +5,29 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "cli/commands.h"
 #include "cli/terminal/editor.h"
 
 #define HISTORY_LINES 1000
 
 struct editor {
     const char *prompt;
+    const struct cli_syntax *syntax;
     EditLine *edit;
     History *history;
     char *line; /* owned */
 };
 
-static const char *prompt_of(EditLine *edit)
+static const struct editor *editor_of(EditLine *edit)
 {
     struct editor *editor = NULL;
 
     (void)el_get(edit, EL_CLIENTDATA, &editor);
-    return editor->prompt;
+    return editor;
+}
+
+static const char *prompt_of(EditLine *edit)
+{
+    return editor_of(edit)->prompt;
 }
 
 /* -- Completion with Tab ----------------------------------------------------------------------- */
@@ -36,14 +41,15 @@ static bool begins_with(const char *name, const LineInfo *line)
 
 /* Returns how many commands begin with the typed text. `rest`: the text that all of them continue
  * with; a space ends a complete name. */
-static int find_rest(const LineInfo *line, char rest[static NAME_MAX_SIZE])
+static int find_rest(const struct cli_syntax *syntax, const LineInfo *line,
+                     char rest[static NAME_MAX_SIZE])
 {
     int count = 0;
 
-    for (int i = 0; i < cli_command_count; i++) {
-        if (!begins_with(cli_commands[i].name, line))
+    for (int i = 0; i < syntax->command_count; i++) {
+        if (!begins_with(syntax->commands[i].name, line))
             continue;
-        const char *own = cli_commands[i].name + (line->cursor - line->buffer);
+        const char *own = syntax->commands[i].name + (line->cursor - line->buffer);
         size_t same = 0;
         if (count++ == 0)
             (void)snprintf(rest, NAME_MAX_SIZE, "%s ", own);
@@ -59,24 +65,25 @@ static int find_rest(const LineInfo *line, char rest[static NAME_MAX_SIZE])
  * prints them all. */
 static unsigned char complete(EditLine *edit, int letter)
 {
+    const struct cli_syntax *syntax = editor_of(edit)->syntax;
     const LineInfo *line = el_line(edit);
     char rest[NAME_MAX_SIZE];
 
     (void)letter;
-    if (find_rest(line, rest) == 0)
+    if (find_rest(syntax, line, rest) == 0)
         return CC_ERROR;
     if (rest[0] != '\0')
         return el_insertstr(edit, rest) == 0 ? CC_REFRESH : CC_ERROR;
-    for (int i = 0; i < cli_command_count; i++)
-        if (begins_with(cli_commands[i].name, line))
-            printf("\n%s %s", cli_commands[i].name, cli_commands[i].arguments);
+    for (int i = 0; i < syntax->command_count; i++)
+        if (begins_with(syntax->commands[i].name, line))
+            printf("\n%s %s", syntax->commands[i].name, syntax->commands[i].arguments);
     (void)putchar('\n');
     return CC_REDISPLAY;
 }
 
 /* -- Reading lines ----------------------------------------------------------------------------- */
 
-struct editor *editor_new(const char *prompt)
+struct editor *editor_new(const char *prompt, const struct cli_syntax *syntax)
 {
     struct editor *editor = calloc(1, sizeof *editor);
     HistEvent event;
@@ -84,6 +91,7 @@ struct editor *editor_new(const char *prompt)
     if (editor == NULL)
         abort();
     editor->prompt = prompt;
+    editor->syntax = syntax;
     editor->history = history_init();
     editor->edit = el_init("raftkv", stdin, stdout, stderr);
     if (editor->history == NULL || editor->edit == NULL)

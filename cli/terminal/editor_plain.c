@@ -9,10 +9,11 @@ struct editor {
     struct line_reader reader;
 };
 
-struct editor *editor_new(const char *prompt)
+struct editor *editor_new(const char *prompt, const struct cli_syntax *syntax)
 {
     struct editor *editor = calloc(1, sizeof *editor);
 
+    (void)syntax;
     if (editor == NULL)
         abort();
     editor->prompt = prompt;

@@ -6,6 +6,7 @@
 #include <string.h>
 
 #include "cli/arguments.h"
+#include "cli/commands.h"
 #include "cli/help/help.h"
 #include "cli/net/connection.h"
 #include "server/os/os_linux.h"
@@ -20,7 +21,7 @@ static int parse(const char *const *from, struct arguments *arguments, struct er
 
     for (; from[count] != NULL; count++)
         words[count] = (char *)(uintptr_t)from[count];
-    return arguments_parse(count, words, arguments, error);
+    return arguments_parse(&cli_syntax, count, words, arguments, error);
 }
 
 static const struct {
