@@ -162,8 +162,8 @@ static const char *config_file(const struct cli *cli)
     if (file != NULL)
         return file;
     bool is_service =
-        access(PLACES_LOCAL_CONFIG, F_OK) < 0 && access(CONFIG_SERVICE_FILE, F_OK) == 0;
-    return is_service ? CONFIG_SERVICE_FILE : PLACES_LOCAL_CONFIG;
+        access(ADDRESSES_LOCAL_CONFIG, F_OK) < 0 && access(CONFIG_SERVICE_FILE, F_OK) == 0;
+    return is_service ? CONFIG_SERVICE_FILE : ADDRESSES_LOCAL_CONFIG;
 }
 
 int cli_read_config(struct cli *cli)
@@ -313,7 +313,7 @@ static int find_certificate(struct cli *cli, const char *file)
 {
     const struct config *config = &cli->config;
     bool is_asked =
-        file != NULL || cli_value(cli, OPTION_CERT) != NULL || cli->places.are_encrypted;
+        file != NULL || cli_value(cli, OPTION_CERT) != NULL || cli->addresses.are_encrypted;
     bool is_named = cli->has_config && config->certificate_file[0] != '\0' &&
                     config->client_tls != CONFIG_TLS_OFF;
 
@@ -336,7 +336,7 @@ static const char *find_authorities(const struct cli *cli, bool has_list)
     const char *file = cli_value(cli, OPTION_CA);
     bool is_from_variable = has_list && cli_value(cli, OPTION_CONNECT) == NULL;
 
-    return file == NULL && (is_from_variable || cli->places.are_encrypted)
+    return file == NULL && (is_from_variable || cli->addresses.are_encrypted)
                ? find_variable("RAFTKV_CA")
                : file;
 }
@@ -347,13 +347,13 @@ int cli_find_nodes(struct cli *cli)
     struct error error;
     int code = 0;
 
-    if (cli->places.count > 0)
+    if (cli->addresses.count > 0)
         return 0;
     if (list == NULL && cli_value(cli, OPTION_CONFIG) == NULL) {
         list = getenv("RAFTKV_CONNECT");
         from = "RAFTKV_CONNECT";
     }
-    if (list != NULL && places_parse(list, &cli->places, &error) < 0)
+    if (list != NULL && addresses_parse(list, &cli->addresses, &error) < 0)
         return cli_say(CLI_MISUSED, "%s: %s", from, error.text);
     if (list == NULL && cli_value(cli, OPTION_CONFIG) == NULL && access(config_file(cli), F_OK) < 0)
         return cli_say(CLI_MISUSED,
@@ -364,7 +364,7 @@ int cli_find_nodes(struct cli *cli)
     if (code != 0)
         return code;
     if (list == NULL)
-        places_of_config(&cli->config, &cli->places);
+        addresses_of_config(&cli->config, &cli->addresses);
     code = find_user(cli);
     if (code == 0)
         code = find_certificate(cli, find_authorities(cli, list != NULL));

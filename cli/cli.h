@@ -33,7 +33,7 @@ struct cli_terminal {
 /* The width of the terminal; 0 if stdout is no terminal, or does not tell. */
 int cli_columns(void);
 
-struct store;
+struct resp_client;
 
 struct cli {
     struct os *os;
@@ -43,12 +43,12 @@ struct cli {
     uint64_t timeout_ns; /* how long to wait for an answer that should come at once */
     bool reads_lines;    /* commands are read from stdin, so no command may read it */
     /* Set by cli_find_nodes(). */
-    struct places places;
+    struct addresses addresses;
     bool has_config;
     struct config config;
     const char *user; /* whose password it is; NULL: of the default user. Borrowed */
     char password[CLI_PASSWORD_SIZE_MAX]; /* "": no password */
-    struct store *store;                  /* made by store_of() */
+    struct resp_client *client;           /* made by resp_client_of() */
 };
 
 /* Reads the options that all commands share. Returns 0, or an exit code after printing the

@@ -26,7 +26,7 @@ static int run_command(struct os *os, const struct arguments *arguments)
     int code = cli_begin(&cli, os, arguments);
     if (code == 0)
         code = arguments->command != NULL ? arguments->command->run(&cli) : run_lines(&cli);
-    store_free(cli.store);
+    resp_client_free(cli.client);
     cli_end(&cli);
     return code;
 }

@@ -27,7 +27,7 @@
 struct bench {
     struct cli *cli;
     int count;
-    struct store *clients;
+    struct resp_client *clients;
     uint64_t *sent_ns; /* when each client sent its request */
     struct connection **connections;
     char *value;
@@ -41,27 +41,27 @@ static void send_request(struct bench *bench, int i, bool writes)
     const uint32_t keys = KEYS / (uint32_t)(1 + (bench->value_size - 1) / (1u << 20));
     char key[32];
     int size = snprintf(key, sizeof key, "raftkv-bench:%" PRIu32, bench->requests++ % keys);
-    const struct store_word words[] = {
-        writes ? (struct store_word)STORE_TEXT("SET") : (struct store_word)STORE_TEXT("GET"),
+    const struct resp_word words[] = {
+        writes ? (struct resp_word)RESP_WORD("SET") : (struct resp_word)RESP_WORD("GET"),
         { key, (size_t)size },
         { bench->value, bench->value_size },
-        STORE_TEXT("PX"),
-        STORE_TEXT(KEY_TTL_MS),
+        RESP_WORD("PX"),
+        RESP_WORD(KEY_TTL_MS),
     };
 
     bench->sent_ns[i] = os_now_ns(bench->cli->os);
-    store_ask(&bench->clients[i], writes ? 5 : 2, words);
+    resp_client_request(&bench->clients[i], writes ? 5 : 2, words);
 }
 
 /* Returns 0, or an exit code after printing what went wrong. */
 static int take_answer(struct bench *bench, int i, struct samples *samples)
 {
-    struct store_answer answer;
+    struct resp_reply reply;
 
-    if (!store_answer(&bench->clients[i], &answer))
+    if (!resp_client_read(&bench->clients[i], &reply))
         return cli_say(CLI_NOT_DONE, "a node has closed a connection, or does not answer");
-    if (answer.type == STORE_ERROR)
-        return store_refused(&bench->clients[i], &answer);
+    if (reply.type == RESP_REPLY_ERROR)
+        return resp_client_print_error(&bench->clients[i], &reply);
     samples_add(samples, os_now_ns(bench->cli->os) - bench->sent_ns[i]);
     return 0;
 }
@@ -80,8 +80,8 @@ static int run_phase(struct bench *bench, bool writes, uint64_t time_ns, struct 
         progress_time(progress);
         bool is_over = os_now_ns(bench->cli->os) >= end_ns;
         for (int i = 0; i < bench->count && code == 0; i++) {
-            struct store *client = &bench->clients[i];
-            if (client->connection.in.size == client->answer &&
+            struct resp_client *client = &bench->clients[i];
+            if (client->connection.in.size == client->reply &&
                 client->connection.state != CONNECTION_ENDED)
                 continue;
             code = take_answer(bench, i, samples);
@@ -121,9 +121,9 @@ static int open_clients(struct bench *bench)
 
     for (int i = 0; i < bench->count && code == 0; i++) {
         bench->clients[i].cli = bench->cli;
-        bench->clients[i].place = i % bench->cli->places.count;
+        bench->clients[i].address_index = i % bench->cli->addresses.count;
         bench->connections[i] = &bench->clients[i].connection;
-        code = store_open(&bench->clients[i]);
+        code = resp_client_open(&bench->clients[i]);
     }
     return code;
 }

@@ -18,17 +18,17 @@ static const struct survey_node *find_denied(const struct survey *survey)
     return NULL;
 }
 
-int operator_refuse(const struct cli *cli, const struct survey *survey)
+int admin_client_refuse(const struct cli *cli, const struct survey *survey)
 {
     const struct survey_node *denied = find_denied(survey);
-    char place[PLACE_TEXT_MAX];
+    char address[ADDRESS_TEXT_MAX];
 
     if (denied == NULL)
         return cli_say(CLI_NOT_DONE, "no leader was found: `raftkv status` says what to do");
     if (denied->contact == SURVEY_NO_TLS)
         return cli_say(CLI_NOT_DONE, "%s: %s", denied->fault.what, denied->fault.remedy);
     return cli_say(CLI_NOT_DONE, "%s wants %s, or a user with more rights: see --password-file",
-                   place_text(&denied->place, place),
+                   address_text(&denied->address, address),
                    cli->password[0] == '\0' ? "a password" : "another password");
 }
 
@@ -48,19 +48,19 @@ static int check_cluster(const struct cli *cli, const struct survey *survey)
 {
     const struct survey_node *source = &survey->nodes[survey->source];
     struct survey_text name = survey_find(source->status, "cluster");
-    char place[PLACE_TEXT_MAX];
+    char address[ADDRESS_TEXT_MAX];
 
     if (has_rival(survey))
         return cli_say(CLI_NOT_DONE,
                        "another cluster has the same name: `raftkv status` says how to end one");
     if (cli->has_config && !survey_is(source, "cluster", cli->config.cluster))
         return cli_say(CLI_NOT_DONE, "%s is for the cluster '%s', and %s belongs to '%.*s'",
-                       cli->config.file, cli->config.cluster, place_text(&source->place, place),
-                       name.size, name.bytes);
+                       cli->config.file, cli->config.cluster,
+                       address_text(&source->address, address), name.size, name.bytes);
     return 0;
 }
 
-int operator_survey(struct cli *cli, struct survey *survey, const struct survey_node **leader)
+int admin_client_survey(struct cli *cli, struct survey *survey, const struct survey_node **leader)
 {
     uint64_t deadline_ns = cli_deadline_ns(cli);
     struct progress progress;
@@ -81,7 +81,7 @@ int operator_survey(struct cli *cli, struct survey *survey, const struct survey_
     progress_end(&progress);
     *leader = survey_leader(survey);
     if (*leader == NULL)
-        return operator_refuse(cli, survey);
+        return admin_client_refuse(cli, survey);
     return check_cluster(cli, survey);
 }
 
@@ -96,10 +96,10 @@ static void send_line(struct connection *connection, const char *word, const cha
 
 /* Reads a line without its line end. False: it has not come in time. */
 static bool take_line(struct connection *connection, uint64_t deadline_ns,
-                      char line[static OPERATOR_LINE_MAX])
+                      char line[static ADMIN_LINE_MAX])
 {
     size_t size = connection_need_line(connection, 0, deadline_ns);
-    size_t kept = size < OPERATOR_LINE_MAX ? size : OPERATOR_LINE_MAX - 1;
+    size_t kept = size < ADMIN_LINE_MAX ? size : ADMIN_LINE_MAX - 1;
 
     if (size == 0)
         return false;
@@ -111,7 +111,7 @@ static bool take_line(struct connection *connection, uint64_t deadline_ns,
 }
 
 static bool wait_for_line(struct cli *cli, struct connection *connection, const char *doing,
-                          char line[static OPERATOR_LINE_MAX])
+                          char line[static ADMIN_LINE_MAX])
 {
     struct progress progress;
     bool has_line;
@@ -141,20 +141,20 @@ static const struct {
 
 /* The node's answer may mention `members`, a command of its own protocol: replaces it by the raftkv
  * command. */
-static void name_our_command(char line[static OPERATOR_LINE_MAX])
+static void name_our_command(char line[static ADMIN_LINE_MAX])
 {
     static const char theirs[] = "`members`";
-    char rest[OPERATOR_LINE_MAX];
+    char rest[ADMIN_LINE_MAX];
     char *at = strstr(line, theirs);
 
     if (at == NULL)
         return;
     (void)snprintf(rest, sizeof rest, "%s", at + sizeof theirs - 1);
-    (void)snprintf(at, OPERATOR_LINE_MAX - (size_t)(at - line), "`raftkv member list`%s", rest);
+    (void)snprintf(at, ADMIN_LINE_MAX - (size_t)(at - line), "`raftkv member list`%s", rest);
 }
 
 /* Converts the code at the front of an answer into an exit code, and leaves the text after it. */
-static int read_answer(char line[static OPERATOR_LINE_MAX])
+static int read_answer(char line[static ADMIN_LINE_MAX])
 {
     size_t skipped = strncmp(line, "OK", 2) == 0 ? 2 + (line[2] == ' ') : 0;
     int code = skipped > 0 ? CLI_DONE : CLI_NOT_DONE;
@@ -169,17 +169,17 @@ static int read_answer(char line[static OPERATOR_LINE_MAX])
     return code;
 }
 
-static int request_line(struct cli *cli, const struct place *place, const char *request,
-                        const char *doing, char answer[static OPERATOR_LINE_MAX])
+static int request_line(struct cli *cli, const struct address *address, const char *request,
+                        const char *doing, char answer[static ADMIN_LINE_MAX])
 {
     struct connection connection;
     bool has_answer = true;
 
     if (strpbrk(request, "\r\n") != NULL) { /* the node would read the rest as another request */
-        (void)snprintf(answer, OPERATOR_LINE_MAX, "names and addresses have no line end in them");
+        (void)snprintf(answer, ADMIN_LINE_MAX, "names and addresses have no line end in them");
         return CLI_MISUSED;
     }
-    connection_start(&connection, &cli->network, place);
+    connection_start(&connection, &cli->network, address);
     if (cli->password[0] != '\0') {
         cli_log_in(cli, &connection);
         has_answer = take_line(&connection, cli_deadline_ns(cli), answer);
@@ -190,7 +190,7 @@ static int request_line(struct cli *cli, const struct place *place, const char *
         has_answer = has_answer && wait_for_line(cli, &connection, doing, answer);
     }
     if (!has_answer)
-        (void)connection_reason(&connection, answer, OPERATOR_LINE_MAX);
+        (void)connection_reason(&connection, answer, ADMIN_LINE_MAX);
     bool was_up = connection.was_up;
     connection_close(&connection);
     if (has_answer)
@@ -198,10 +198,10 @@ static int request_line(struct cli *cli, const struct place *place, const char *
     return was_up ? CLI_UNCERTAIN : CLI_NOT_DONE;
 }
 
-int operator_ask(struct cli *cli, const struct place *place, const char *request, const char *doing,
-                 char answer[static OPERATOR_LINE_MAX])
+int admin_client_ask(struct cli *cli, const struct address *address, const char *request,
+                     const char *doing, char answer[static ADMIN_LINE_MAX])
 {
-    int code = request_line(cli, place, request, doing, answer);
+    int code = request_line(cli, address, request, doing, answer);
 
     if (code == CLI_UNCERTAIN)
         return cli_say(code, "%s: it is not known whether it was done: see `raftkv status`",
@@ -209,10 +209,10 @@ int operator_ask(struct cli *cli, const struct place *place, const char *request
     return code == 0 ? 0 : cli_say(code, "%s", answer);
 }
 
-int operator_try(struct cli *cli, const struct place *place, const char *request,
-                 char answer[static OPERATOR_LINE_MAX])
+int admin_client_try(struct cli *cli, const struct address *address, const char *request,
+                     char answer[static ADMIN_LINE_MAX])
 {
-    int code = request_line(cli, place, request, NULL, answer);
+    int code = request_line(cli, address, request, NULL, answer);
 
     return code == 0 || code == CLI_NO ? code : cli_say(code, "%s", answer);
 }

@@ -44,7 +44,7 @@ static int choose_node(struct cli *cli, struct survey *survey, const struct surv
     uint64_t id;
 
     if (word == NULL) {
-        int code = operator_survey(cli, survey, node);
+        int code = admin_client_survey(cli, survey, node);
         if (*node != NULL)
             return code;
         *node = find_newest(survey);
@@ -67,8 +67,8 @@ static void print_place(const struct survey_node *node, const char *name)
                       node->id);
         path = (struct survey_text){ "<Path>", 6 };
     }
-    bool is_ipv6 = strchr(node->place.host, ':') != NULL;
-    printf("%s%s%s:%.*s/%" PRIu32 "/backup/%s\n", is_ipv6 ? "[" : "", node->place.host,
+    bool is_ipv6 = strchr(node->address.host, ':') != NULL;
+    printf("%s%s%s:%.*s/%" PRIu32 "/backup/%s\n", is_ipv6 ? "[" : "", node->address.host,
            is_ipv6 ? "]" : "", path.size, path.bytes, node->id, name);
 }
 
@@ -93,7 +93,7 @@ static int check_complete(struct cli *cli, struct survey *survey, uint32_t id)
 
 int run_snapshot_save(struct cli *cli)
 {
-    char date[32], request[OPERATOR_LINE_MAX], answer[OPERATOR_LINE_MAX];
+    char date[32], request[ADMIN_LINE_MAX], answer[ADMIN_LINE_MAX];
     const struct survey_node *node = NULL;
     struct survey survey;
 
@@ -108,7 +108,7 @@ int run_snapshot_save(struct cli *cli)
     code = choose_node(cli, &survey, &node);
     if (code == 0) {
         (void)snprintf(request, sizeof request, "snapshot save %s", name);
-        code = operator_ask(cli, &node->place, request, "saving", answer);
+        code = admin_client_ask(cli, &node->address, request, "saving", answer);
     }
     if (code == 0) {
         print_place(node, name);
@@ -158,7 +158,7 @@ int run_snapshot_restore(struct cli *cli)
     if (code != 0)
         return code;
     (void)snprintf(folder, sizeof folder, "%s/%" PRIu32, cli->config.path, id);
-    owner_find(&owner, folder);
+    chown_find(&owner, folder);
     progress_begin(&progress, cli->os, NULL);
     code = node_restore_backup(cli->os, &cli->config, id, cli->arguments.words[0],
                                &progress.listener, &error);
@@ -167,7 +167,7 @@ int run_snapshot_restore(struct cli *cli)
         return refuse_file(code, &error);
     printf("%s holds a new cluster: start node %" PRIu32 ", and the others with --join\n", folder,
            id);
-    return owner_give(&owner);
+    return chown_give(&owner);
 }
 
 int run_verify(struct cli *cli)

@@ -10,7 +10,7 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-void owner_find(struct owner *owner, const char *folder)
+void chown_find(struct owner *owner, const char *folder)
 {
     char path[sizeof owner->like];
     struct stat found;
@@ -82,7 +82,7 @@ static int give(int parent, const char *name, const struct stat *to)
     return give_file(parent, name, to);
 }
 
-int owner_give(const struct owner *owner)
+int chown_give(const struct owner *owner)
 {
     struct stat to;
 

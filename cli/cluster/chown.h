@@ -13,8 +13,8 @@ struct owner {
 
 /* Call it before creating `folder`. The owner will be that of the parent folder; or that of
  * `folder` itself, if it exists and does not belong to root. */
-void owner_find(struct owner *owner, const char *folder);
+void chown_find(struct owner *owner, const char *folder);
 /* Call it after creating the folder. Does nothing unless we are root and the owner is another user.
  * Files with several hard links stay as they are. Returns 0, or an exit code after printing the
  * reason. */
-int owner_give(const struct owner *owner);
+int chown_give(const struct owner *owner);

@@ -82,7 +82,7 @@ static int print_comparison(const struct survey *survey, uint64_t index)
     struct columns_rows rows;
     FILE *file = columns_begin(&rows);
     struct survey_text first = { "", 0 };
-    char place[PLACE_TEXT_MAX];
+    char address[ADDRESS_TEXT_MAX];
     bool are_equal = true;
     int compared = 0;
 
@@ -95,8 +95,8 @@ static int print_comparison(const struct survey *survey, uint64_t index)
             are_equal &= digest.size == first.size &&
                          memcmp(digest.bytes, first.bytes, (size_t)digest.size) == 0;
         }
-        (void)fprintf(file, "%" PRIu32 "\t%s\t%.*s\n", node->id, place_text(&node->place, place),
-                      digest.size, digest.bytes);
+        (void)fprintf(file, "%" PRIu32 "\t%s\t%.*s\n", node->id,
+                      address_text(&node->address, address), digest.size, digest.bytes);
     }
     columns_print(stdout, &rows, columns, 3, 0);
     if (compared > 1 || survey->count == 1)
@@ -145,7 +145,7 @@ struct content {
 
 /* Adds the hash of a key, or of an element, to the sum. It includes whether the key expires, but
  * not when: the time to live shrinks while this runs. */
-static void add_item(void *context, const struct walk_item *item)
+static void add_item(void *context, const struct scan_item *item)
 {
     /* the same for all clusters, so that their sums can be compared */
     static const struct siphash_key hash_key = { 0 };
@@ -156,13 +156,13 @@ static void add_item(void *context, const struct walk_item *item)
         item->ttl_ms >= 0,
         content->database,
         siphash_bytes(&hash_key, item->name, item->name_size),
-        item->place,
+        item->index,
     };
 
     content->keys += item->is_first;
     content->sum += siphash_words(&hash_key, words,
-                                  item->type == WALK_LIST     ? 6
-                                  : item->type != WALK_STRING ? 5
+                                  item->type == SCAN_LIST     ? 6
+                                  : item->type != SCAN_STRING ? 5
                                   : content->database == 0    ? 3
                                                               : 4);
 }
@@ -170,7 +170,7 @@ static void add_item(void *context, const struct walk_item *item)
 static int sum_content(struct cli *cli)
 {
     struct content content = { 0 };
-    const struct walk keys = { .wants_values = true,
+    const struct scan keys = { .wants_values = true,
                                .is_polite = true,
                                .visit = add_item,
                                .context = &content,
@@ -178,15 +178,15 @@ static int sum_content(struct cli *cli)
     uint64_t counts[KV_DATABASES];
     char number[24];
 
-    int code = store_open(store_of(cli));
+    int code = resp_client_open(resp_client_of(cli));
     if (code == 0)
-        code = store_count_keys(store_of(cli), counts);
+        code = resp_client_count_keys(resp_client_of(cli), counts);
     for (; code == 0 && content.database < KV_DATABASES; content.database++) {
         if (counts[content.database] == 0)
             continue;
         (void)snprintf(number, sizeof number, "%" PRIu64, content.database);
         cli->arguments.values[OPTION_DATABASE] = number;
-        code = walk(cli, &keys);
+        code = scan_keys(cli, &keys);
     }
     if (code == 0)
         printf("%016" PRIx64 ", keys: %" PRIu64 "\n", content.sum, content.keys);

@@ -40,13 +40,12 @@ static int read_id(const struct cli *cli, int i, uint32_t *id)
 
 /* Writes "HOST CLIENTPORT LOGPORT" of node `id`: arguments `i` to `i` + 2, or, without them, its
  * address in server.json. */
-static int read_address(struct cli *cli, int i, uint32_t id, char address[static OPERATOR_LINE_MAX])
+static int read_address(struct cli *cli, int i, uint32_t id, char address[static ADMIN_LINE_MAX])
 {
     char *const *words = cli->arguments.words;
 
     if (cli->arguments.count == i + 3) {
-        (void)snprintf(address, OPERATOR_LINE_MAX, "%s %s %s", words[i], words[i + 1],
-                       words[i + 2]);
+        (void)snprintf(address, ADMIN_LINE_MAX, "%s %s %s", words[i], words[i + 1], words[i + 2]);
         return 0;
     }
     if (cli->arguments.count != i)
@@ -59,8 +58,8 @@ static int read_address(struct cli *cli, int i, uint32_t id, char address[static
         return cli_say(CLI_MISUSED,
                        "%s does not list node %" PRIu32 ": give its HOST CLIENTPORT LOGPORT",
                        cli->config.file, id);
-    (void)snprintf(address, OPERATOR_LINE_MAX, "%s %u %u", server->host,
-                   (unsigned)server->client_port, (unsigned)server->log_port);
+    (void)snprintf(address, ADMIN_LINE_MAX, "%s %u %u", server->host, (unsigned)server->client_port,
+                   (unsigned)server->log_port);
     return 0;
 }
 
@@ -134,7 +133,7 @@ static int wait_for_start(struct waiting *waiting, const struct survey *survey,
 static int wait_for_data(struct waiting *waiting, const struct survey_node *leader,
                          struct survey_text line)
 {
-    char request[64], answer[OPERATOR_LINE_MAX];
+    char request[64], answer[ADMIN_LINE_MAX];
 
     waiting->up_ns = os_now_ns(waiting->cli->os);
     if (!is_near(waiting, line))
@@ -142,7 +141,7 @@ static int wait_for_data(struct waiting *waiting, const struct survey_node *lead
     if (!waiting->promotes) /* replacing a learner ends with a learner */
         return survey_has_word(line, "replaces=", NULL) ? WAIT_ON : CLI_DONE;
     (void)snprintf(request, sizeof request, "member promote %" PRIu32, waiting->id);
-    int code = operator_try(waiting->cli, &leader->place, request, answer);
+    int code = admin_client_try(waiting->cli, &leader->address, request, answer);
     /* CLI_NO: refused for now, for example while another change is under way */
     return code == CLI_DONE || code == CLI_NO ? WAIT_ON : code;
 }
@@ -199,7 +198,7 @@ static int look(struct waiting *waiting)
     const struct survey_node *leader;
     struct survey survey;
 
-    int code = operator_survey(waiting->cli, &survey, &leader);
+    int code = admin_client_survey(waiting->cli, &survey, &leader);
     if (code == 0)
         code = look_at_member(waiting, &survey, leader);
     survey_release(&survey);
@@ -230,19 +229,19 @@ static int wait_for_vote(struct cli *cli, uint32_t id, bool promotes)
 static int ask_leader(struct cli *cli, const char *request)
 {
     const struct survey_node *leader;
-    char answer[OPERATOR_LINE_MAX];
+    char answer[ADMIN_LINE_MAX];
     struct survey survey;
 
-    int code = operator_survey(cli, &survey, &leader);
+    int code = admin_client_survey(cli, &survey, &leader);
     if (code == 0)
-        code = operator_ask(cli, &leader->place, request, NULL, answer);
+        code = admin_client_ask(cli, &leader->address, request, NULL, answer);
     survey_release(&survey);
     return code;
 }
 
 int run_member_add(struct cli *cli)
 {
-    char address[OPERATOR_LINE_MAX], request[2 * OPERATOR_LINE_MAX];
+    char address[ADMIN_LINE_MAX], request[2 * ADMIN_LINE_MAX];
     uint32_t id;
 
     int code = read_id(cli, 0, &id);
@@ -294,20 +293,20 @@ static struct survey_text skip_words(struct survey_text line, int count)
 
 /* Writes the address of a member from the member list: for a node that has lost its data and keeps
  * its address. */
-static int find_address(struct cli *cli, uint32_t id, char address[static OPERATOR_LINE_MAX])
+static int find_address(struct cli *cli, uint32_t id, char address[static ADMIN_LINE_MAX])
 {
     const struct survey_node *leader;
     struct survey survey;
 
-    int code = operator_survey(cli, &survey, &leader);
+    int code = admin_client_survey(cli, &survey, &leader);
     const struct survey_node *node = code == 0 ? survey_node(&survey, id) : NULL;
     if (code == 0 && node == NULL)
         code = cli_say(CLI_NO, "node %" PRIu32 " is not a member", id);
     if (code == 0) {
-        const struct survey_text place = skip_words(survey_member(leader->members, id), 1);
-        int rest_size = skip_words(place, 3).size;
-        (void)snprintf(address, OPERATOR_LINE_MAX, "%.*s", place.size - rest_size - (rest_size > 0),
-                       place.bytes);
+        const struct survey_text fields = skip_words(survey_member(leader->members, id), 1);
+        int rest_size = skip_words(fields, 3).size;
+        (void)snprintf(address, ADMIN_LINE_MAX, "%.*s", fields.size - rest_size - (rest_size > 0),
+                       fields.bytes);
     }
     survey_release(&survey);
     return code;
@@ -315,7 +314,7 @@ static int find_address(struct cli *cli, uint32_t id, char address[static OPERAT
 
 int run_member_replace(struct cli *cli)
 {
-    char address[OPERATOR_LINE_MAX], request[2 * OPERATOR_LINE_MAX];
+    char address[ADMIN_LINE_MAX], request[2 * ADMIN_LINE_MAX];
     uint32_t old_id, new_id;
 
     int code = read_id(cli, 0, &old_id);
@@ -387,14 +386,14 @@ static int wait_for_lead(struct cli *cli, uint32_t id)
 int run_transfer(struct cli *cli)
 {
     const struct survey_node *leader, *successor;
-    char request[64], answer[OPERATOR_LINE_MAX];
+    char request[64], answer[ADMIN_LINE_MAX];
     struct survey survey;
     uint32_t id = SURVEY_NO_ID;
 
     int code = cli->arguments.count > 0 ? read_id(cli, 0, &id) : 0;
     if (code != 0)
         return code;
-    code = operator_survey(cli, &survey, &leader);
+    code = admin_client_survey(cli, &survey, &leader);
     if (code == 0 && id == SURVEY_NO_ID) {
         successor = find_successor(&survey, leader);
         id = successor != NULL ? successor->id : SURVEY_NO_ID;
@@ -403,7 +402,7 @@ int run_transfer(struct cli *cli)
     }
     if (code == 0) {
         (void)snprintf(request, sizeof request, "transfer %" PRIu32, id);
-        code = operator_ask(cli, &leader->place, request, NULL, answer);
+        code = admin_client_ask(cli, &leader->address, request, NULL, answer);
     }
     survey_release(&survey);
     return code == 0 ? wait_for_lead(cli, id) : code;
@@ -417,7 +416,7 @@ int run_member_list(struct cli *cli)
         { "NODE", true, 0 },    { "ROLE", false, 0 },  { "ADDRESS", false, 0 },
         { "LOGPORT", true, 0 }, { "STATE", false, 0 },
     };
-    char place[PLACE_TEXT_MAX];
+    char address[ADDRESS_TEXT_MAX];
     struct columns_rows rows;
     struct survey survey;
 
@@ -427,7 +426,7 @@ int run_member_list(struct cli *cli)
     survey_take(cli, &survey);
     const struct survey_node *source = survey_leader(&survey);
     if (survey.source < 0) {
-        code = operator_refuse(cli, &survey);
+        code = admin_client_refuse(cli, &survey);
         survey_release(&survey);
         return code;
     }
@@ -440,7 +439,7 @@ int run_member_list(struct cli *cli)
         struct survey_text state = skip_words(survey_member(source->members, node->id), 4);
         const char *contact = survey_contact_text(node);
         (void)fprintf(file, "%" PRIu32 "\t%s\t%s\t%u\t%.*s\n", node->id, node->role,
-                      place_text(&node->place, place), (unsigned)node->log_port,
+                      address_text(&node->address, address), (unsigned)node->log_port,
                       state.size > 0 ? state.size : (int)strlen(contact),
                       state.size > 0 ? state.bytes : contact);
     }

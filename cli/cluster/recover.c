@@ -76,7 +76,7 @@ static void explain(const struct cli *cli, const struct survivor *survivor)
     printf("\n");
 }
 
-static int ask(const struct cli *cli, const char *place)
+static int ask(const struct cli *cli, const char *path)
 {
     char answer[ANSWER_MAX];
 
@@ -84,8 +84,8 @@ static int ask(const struct cli *cli, const char *place)
         return 0;
     if (isatty(STDIN_FILENO) != 1)
         return cli_say(CLI_NO, "nothing has been done: add --yes to begin a new cluster in '%s'",
-                       place);
-    printf("Begin a new cluster in '%s'? (yes or no) ", place);
+                       path);
+    printf("Begin a new cluster in '%s'? (yes or no) ", path);
     (void)fflush(stdout);
     if (fgets(answer, sizeof answer, stdin) == NULL || strcmp(answer, "yes\n") != 0)
         return cli_say(CLI_NO, "nothing has been done");
@@ -95,7 +95,7 @@ static int ask(const struct cli *cli, const char *place)
 static int begin(struct cli *cli, struct survivor *survivor)
 {
     struct progress progress;
-    char place[CONFIG_PATH_MAX + 16];
+    char path[CONFIG_PATH_MAX + 16];
     uint32_t id = survivor_id(survivor);
     struct owner owner;
     struct error error;
@@ -106,20 +106,20 @@ static int begin(struct cli *cli, struct survivor *survivor)
         return code;
     if (survivor_check(survivor, cli->os, &cli->config, &error) < 0)
         return cli_say(error.code == -EEXIST ? CLI_NO : CLI_MISUSED, "%s", error.text);
-    (void)snprintf(place, sizeof place, "%s/%" PRIu32, cli->config.path, id);
-    code = ask(cli, place);
+    (void)snprintf(path, sizeof path, "%s/%" PRIu32, cli->config.path, id);
+    code = ask(cli, path);
     if (code != 0)
         return code;
-    owner_find(&owner, place);
+    chown_find(&owner, path);
     (void)snprintf(owner.like, sizeof owner.like, "%s", survivor_folder(survivor));
     progress_begin(&progress, cli->os, NULL);
     code = survivor_begin(survivor, cli->os, &cli->config, &progress.listener, &error);
     progress_end(&progress);
     if (code < 0)
         return cli_say(CLI_NOT_DONE, "%s", error.text);
-    printf("'%s' holds a new cluster: start node %" PRIu32 ", and the others with --join\n", place,
+    printf("'%s' holds a new cluster: start node %" PRIu32 ", and the others with --join\n", path,
            id);
-    return owner_give(&owner);
+    return chown_give(&owner);
 }
 
 int run_recover(struct cli *cli)

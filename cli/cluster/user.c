@@ -31,7 +31,7 @@ static const char *add_name(struct change *change, const char *name)
     const char *why = node_check_user(name);
 
     if (why == NULL)
-        words_add(&change->words, name, strlen(name));
+        word_list_add(&change->words, name, strlen(name));
     change->count = why == NULL;
     change->size = kv_argument_size(strlen(name));
     return why;
@@ -50,29 +50,29 @@ static const char *add_rule(struct change *change, const char *rule)
     change->size += kv_argument_size(strlen(text));
     if (change->size > KV_USER_RIGHTS_MAX)
         return "these are more than 16384 bytes of rules at once";
-    words_add(&change->words, text, strlen(text));
+    word_list_add(&change->words, text, strlen(text));
     change->count++;
     return NULL;
 }
 
-static struct store_word name_of(const struct change *change)
+static struct resp_word name_of(const struct change *change)
 {
     size_t at = 0;
 
-    return words_next(buffer_front(&change->words), &at);
+    return word_list_next(buffer_front(&change->words), &at);
 }
 
 /* Returns 0, or an exit code after printing the reason. */
 static int send_change(struct cli *cli, const struct change *change)
 {
-    struct store_word words[2 + KV_USER_WORDS_MAX] = { STORE_TEXT("ACL"), STORE_TEXT("SETUSER") };
-    struct store_answer answer;
+    struct resp_word words[2 + KV_USER_WORDS_MAX] = { RESP_WORD("ACL"), RESP_WORD("SETUSER") };
+    struct resp_reply reply;
     size_t at = 0;
 
     for (int i = 0; i < change->count; i++)
-        words[2 + i] = words_next(buffer_front(&change->words), &at);
+        words[2 + i] = word_list_next(buffer_front(&change->words), &at);
     /* Done twice, it makes the same user. */
-    return store_call(cli, false, 2 + change->count, words, &answer);
+    return resp_client_call(cli, false, 2 + change->count, words, &reply);
 }
 
 /* -- user add, set, delete --------------------------------------------------------------------- */
@@ -80,15 +80,15 @@ static int send_change(struct cli *cli, const struct change *change)
 /* Sets `exists`. Returns 0, or an exit code after printing the reason. */
 static int find_user(struct cli *cli, const char *name, bool *exists)
 {
-    struct store_answer answer;
+    struct resp_reply reply;
 
     *exists = false;
-    int code = store_call(cli, false, 2,
-                          (struct store_word[]){ STORE_TEXT("ACL"), STORE_TEXT("USERS") }, &answer);
-    for (int64_t left = code == 0 ? answer.number : 0; left > 0; left--) {
-        if (!store_answer(store_of(cli), &answer))
+    int code = resp_client_call(
+        cli, false, 2, (struct resp_word[]){ RESP_WORD("ACL"), RESP_WORD("USERS") }, &reply);
+    for (int64_t left = code == 0 ? reply.number : 0; left > 0; left--) {
+        if (!resp_client_read(resp_client_of(cli), &reply))
             return cli_say(CLI_NOT_DONE, "the node has stopped answering");
-        *exists |= answer.size == strlen(name) && memcmp(answer.bytes, name, answer.size) == 0;
+        *exists |= reply.size == strlen(name) && memcmp(reply.bytes, name, reply.size) == 0;
     }
     return code;
 }
@@ -182,13 +182,13 @@ int run_user_set(struct cli *cli)
 int run_user_delete(struct cli *cli)
 {
     const char *name = cli->arguments.words[0];
-    struct store_answer answer;
+    struct resp_reply reply;
 
-    int code = store_call(
+    int code = resp_client_call(
         cli, true, 3,
-        (struct store_word[]){ STORE_TEXT("ACL"), STORE_TEXT("DELUSER"), { name, strlen(name) } },
-        &answer);
-    if (code == 0 && answer.number == 0)
+        (struct resp_word[]){ RESP_WORD("ACL"), RESP_WORD("DELUSER"), { name, strlen(name) } },
+        &reply);
+    if (code == 0 && reply.number == 0)
         return cli_say(CLI_NO, "there is no user '%s'", name);
     return code;
 }
@@ -197,17 +197,17 @@ int run_user_delete(struct cli *cli)
 
 int run_user_list(struct cli *cli)
 {
-    struct store_answer answer;
+    struct resp_reply reply;
 
-    int code = store_call(cli, false, 2,
-                          (struct store_word[]){ STORE_TEXT("ACL"), STORE_TEXT("LIST") }, &answer);
-    for (int64_t left = code == 0 ? answer.number : 0; left > 0; left--) {
-        if (!store_answer(store_of(cli), &answer))
+    int code = resp_client_call(
+        cli, false, 2, (struct resp_word[]){ RESP_WORD("ACL"), RESP_WORD("LIST") }, &reply);
+    for (int64_t left = code == 0 ? reply.number : 0; left > 0; left--) {
+        if (!resp_client_read(resp_client_of(cli), &reply))
             return cli_say(CLI_NOT_DONE, "the node has stopped answering");
         if (cli->terminal.is_output)
-            escape_print(stdout, answer.bytes, answer.size, cli->terminal.is_ascii);
+            escape_print(stdout, reply.bytes, reply.size, cli->terminal.is_ascii);
         else
-            (void)fwrite(answer.bytes, 1, answer.size, stdout); /* as `user import` reads it */
+            (void)fwrite(reply.bytes, 1, reply.size, stdout); /* as `user import` reads it */
         (void)putchar('\n');
     }
     return code;
@@ -243,7 +243,7 @@ static const char *try_rule(struct change *change, struct outcome *outcome, cons
 
     if (why != NULL || at == change->words.size)
         return why;
-    const struct store_word added = words_next(buffer_front(&change->words), &at);
+    const struct resp_word added = word_list_next(buffer_front(&change->words), &at);
     why = kv_change_rights(outcome->rights, &outcome->size,
                            &(struct kv_argument){ added.bytes, (uint32_t)added.size });
     return why == NULL ? NULL : strchr(why, ':') + 2;
@@ -309,7 +309,7 @@ static int read_lines(struct user_import *import, FILE *file)
 static int compare(const void *left, const void *right)
 {
     const struct change *one = left, *other = right;
-    const struct store_word a = name_of(one), b = name_of(other);
+    const struct resp_word a = name_of(one), b = name_of(other);
     const int order = memcmp(a.bytes, b.bytes, a.size < b.size ? a.size : b.size);
 
     if (one->is_last != other->is_last)
@@ -334,12 +334,13 @@ static int sort_changes(struct user_import *import)
  * logged in by a certificate, so the node is asked for its name. */
 static int put_self_last(struct user_import *import)
 {
-    struct store_answer self;
+    struct resp_reply self;
 
-    int code = store_call(import->cli, false, 2,
-                          (struct store_word[]){ STORE_TEXT("ACL"), STORE_TEXT("WHOAMI") }, &self);
+    int code =
+        resp_client_call(import->cli, false, 2,
+                         (struct resp_word[]){ RESP_WORD("ACL"), RESP_WORD("WHOAMI") }, &self);
     for (size_t i = 0; i < import->count && code == 0; i++) {
-        const struct store_word name = name_of(&import->changes[i]);
+        const struct resp_word name = name_of(&import->changes[i]);
         import->changes[i].is_last =
             name.size == self.size && memcmp(name.bytes, self.bytes, name.size) == 0;
     }

@@ -64,12 +64,12 @@ static void write_word(const struct export *export, const uint8_t *bytes, size_t
 }
 
 /* Writes a command of a stream. */
-static void write_command(const struct export *export, const struct walk_item *item)
+static void write_command(const struct export *export, const struct scan_item *item)
 {
     (void)fwrite(item->name, 1, item->name_size, export->file);
     write_word(export, item->key, item->key_size);
     for (size_t at = 0; at < item->value_size;) {
-        const struct store_word word = words_next(item->value, &at);
+        const struct resp_word word = word_list_next(item->value, &at);
         write_word(export, word.bytes, word.size);
     }
     if (item->idle.size > 0) {
@@ -78,25 +78,25 @@ static void write_command(const struct export *export, const struct walk_item *i
     }
 }
 
-static void write_element(const struct export *export, const struct walk_item *item)
+static void write_element(const struct export *export, const struct scan_item *item)
 {
     static const char *const commands[] = { "set", "hset", "sadd", "rpush", "zadd" }; /* by type */
 
     (void)fputs(commands[item->type], export->file);
     write_word(export, item->key, item->key_size);
-    if (item->type == WALK_SORTED_SET) /* the score comes first */
+    if (item->type == SCAN_ZSET) /* the score comes first */
         write_word(export, item->value, item->value_size);
-    if (item->type != WALK_STRING)
+    if (item->type != SCAN_STRING)
         write_word(export, item->name, item->name_size);
-    if (item->type == WALK_STRING || item->type == WALK_HASH)
+    if (item->type == SCAN_STRING || item->type == SCAN_HASH)
         write_word(export, item->value, item->value_size);
 }
 
-static void write_key(void *context, const struct walk_item *item)
+static void write_key(void *context, const struct scan_item *item)
 {
     struct export *export = context;
 
-    if (item->type == WALK_STREAM)
+    if (item->type == SCAN_STREAM)
         write_command(export, item);
     else
         write_element(export, item);
@@ -109,7 +109,7 @@ static void write_key(void *context, const struct walk_item *item)
     note_error(export);
 }
 
-static void warn_of_mixed(void *context, const struct store_word *key)
+static void warn_of_mixed(void *context, const struct resp_word *key)
 {
     struct export *export = context;
     char *name = NULL;
@@ -131,7 +131,7 @@ static void warn_of_mixed(void *context, const struct store_word *key)
 
 static int write_all(struct cli *cli, struct export *export)
 {
-    const struct walk keys = { .wants_values = true,
+    const struct scan keys = { .wants_values = true,
                                .is_polite = true,
                                .visit = write_key,
                                .on_mixed = warn_of_mixed,
@@ -141,7 +141,7 @@ static int write_all(struct cli *cli, struct export *export)
                                .progress = export->is_shown ? NULL : "keys" };
 
     (void)fprintf(export->file, "# raftkv export 1\n");
-    int code = walk(cli, &keys);
+    int code = scan_keys(cli, &keys);
     if (code == 0 && export->error == 0)
         (void)fprintf(export->file, "# end: %" PRIu64 " keys\n", export->keys);
     note_error(export);
@@ -153,8 +153,8 @@ static void tell_of_others(struct cli *cli)
 {
     uint64_t keys[KV_DATABASES], others = 0;
 
-    if (cli_value(cli, OPTION_DATABASE) != NULL || store_open(store_of(cli)) != 0 ||
-        store_count_keys(store_of(cli), keys) != 0)
+    if (cli_value(cli, OPTION_DATABASE) != NULL || resp_client_open(resp_client_of(cli)) != 0 ||
+        resp_client_count_keys(resp_client_of(cli), keys) != 0)
         return;
     for (int i = 1; i < KV_DATABASES; i++)
         others += keys[i];
@@ -290,7 +290,7 @@ int run_export(struct cli *cli)
                              .is_shown = name == NULL && cli->terminal.is_output };
     struct target target;
 
-    int code = store_open(store_of(cli));
+    int code = resp_client_open(resp_client_of(cli));
     if (code != 0)
         return code;
     if (name != NULL) {

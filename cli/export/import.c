@@ -90,22 +90,21 @@ static void take_comment(struct import *import)
     }
 }
 
-static void put_request(struct import *import, int count, const struct store_word *words)
+static void put_request(struct import *import, int count, const struct resp_word *words)
 {
     assert((size_t)import->batch_requests < sizeof import->lines / sizeof import->lines[0]);
-    store_put(&import->batch, count, words);
+    resp_encode_request(&import->batch, count, words);
     import->lines[import->batch_requests++] = import->last_line;
 }
 
 static void put_expiry(struct import *import, uint64_t ms)
 {
-    const struct store_word key = { buffer_front(&import->collection),
-                                    import->collection.size - 1 };
+    const struct resp_word key = { buffer_front(&import->collection), import->collection.size - 1 };
     char text[24];
     const int size = snprintf(text, sizeof text, "%" PRIu64, ms);
 
     put_request(import, 3,
-                (struct store_word[]){ STORE_TEXT("PEXPIRE"), key, { text, (size_t)size } });
+                (struct resp_word[]){ RESP_WORD("PEXPIRE"), key, { text, (size_t)size } });
 }
 
 static int send_batch(struct import *import);
@@ -128,7 +127,7 @@ static int end_collection(struct import *import)
     return 0;
 }
 
-static bool is_last_collection(const struct import *import, const struct store_word *key)
+static bool is_last_collection(const struct import *import, const struct resp_word *key)
 {
     const struct buffer *last = &import->collection;
 
@@ -136,7 +135,7 @@ static bool is_last_collection(const struct import *import, const struct store_w
 }
 
 /* Lines of one collection follow one another. The first one begins it anew. */
-static void begin_collection(struct import *import, const struct store_word *key)
+static void begin_collection(struct import *import, const struct resp_word *key)
 {
     struct buffer *last = &import->collection;
 
@@ -145,27 +144,26 @@ static void begin_collection(struct import *import, const struct store_word *key
     buffer_add(last, key->bytes, key->size);
     buffer_add(last, "", 1);
     import->pushed = 0;
-    put_request(import, 2, (struct store_word[]){ STORE_TEXT("DEL"), *key });
+    put_request(import, 2, (struct resp_word[]){ RESP_WORD("DEL"), *key });
     import->batch_keys++;
 }
 
 /* A batch may be sent again after a part of it was carried out. So one that goes on with a list
  * first removes what it has added before. */
-static void begin_batch_of_list(struct import *import, const struct store_word *key)
+static void begin_batch_of_list(struct import *import, const struct resp_word *key)
 {
     char last[24];
 
     if (import->batch_requests > 0)
         return;
     int size = snprintf(last, sizeof last, "%" PRIu64, import->pushed - 1);
-    put_request(import, 4,
-                (struct store_word[]){
-                    STORE_TEXT("LTRIM"), *key, STORE_TEXT("0"), { last, (size_t)size } });
+    put_request(
+        import, 4,
+        (struct resp_word[]){ RESP_WORD("LTRIM"), *key, RESP_WORD("0"), { last, (size_t)size } });
 }
 
 /* Converts the words of a line to bytes, in place. */
-static int read_words(const struct import *import, int count, char **texts,
-                      struct store_word *words)
+static int read_words(const struct import *import, int count, char **texts, struct resp_word *words)
 {
     struct error error;
 
@@ -184,7 +182,7 @@ static bool is_about_stream(const char *name)
            strcmp(name, "xclaim") == 0;
 }
 
-static int add_command(struct import *import, int count, char **texts, struct store_word *words)
+static int add_command(struct import *import, int count, char **texts, struct resp_word *words)
 {
     int code = read_words(import, count, texts, words);
 
@@ -197,7 +195,7 @@ static int add_command(struct import *import, int count, char **texts, struct st
 
 /* Adds the requests of a line. `words` has room for its arguments and for two more. */
 static int add_line(struct import *import, const struct arguments *arguments,
-                    struct store_word *words)
+                    struct resp_word *words)
 {
     const bool is_set = arguments->command->run == run_set;
     const char *ttl = arguments->values[OPTION_TTL];
@@ -211,7 +209,7 @@ static int add_line(struct import *import, const struct arguments *arguments,
             return refuse_line(import, "--ttl is the only option of a line");
     if (ttl != NULL && (!arguments_seconds(ttl, &ms) || ms == 0))
         return refuse_line(import, "--ttl is no number of seconds above 0");
-    words[0] = (struct store_word){ arguments->command->name, strlen(arguments->command->name) };
+    words[0] = (struct resp_word){ arguments->command->name, strlen(arguments->command->name) };
     int code = read_words(import, arguments->count, arguments->words, words + 1);
     if (code == 0 && (is_set || !is_last_collection(import, &words[1])))
         code = end_collection(import);
@@ -219,8 +217,8 @@ static int add_line(struct import *import, const struct arguments *arguments,
         return code;
     import->last_line = import->reader.number;
     if (is_set) {
-        words[3] = (struct store_word)STORE_TEXT("PX");
-        words[4] = (struct store_word){ text, (size_t)snprintf(text, sizeof text, "%" PRIu64, ms) };
+        words[3] = (struct resp_word)RESP_WORD("PX");
+        words[4] = (struct resp_word){ text, (size_t)snprintf(text, sizeof text, "%" PRIu64, ms) };
         put_request(import, ttl != NULL ? 5 : 3, words);
         import->batch_keys++;
         return 0;
@@ -239,7 +237,7 @@ static int add_line(struct import *import, const struct arguments *arguments,
 }
 
 /* Adds what a line says, which has so many words. */
-static int take_words(struct import *import, int count, char **texts, struct store_word *words)
+static int take_words(struct import *import, int count, char **texts, struct resp_word *words)
 {
     struct arguments arguments;
     struct error error;
@@ -279,7 +277,7 @@ static int take_line(struct import *import)
         return refuse_line(import, "it is no UTF-8: something has saved the export in a code page");
     const int most = words_max(&import->reader);
     char **texts = malloc((size_t)most * sizeof *texts);
-    struct store_word *words = malloc(((size_t)most + 2) * sizeof *words);
+    struct resp_word *words = malloc(((size_t)most + 2) * sizeof *words);
     if (texts == NULL || words == NULL)
         abort();
     int count = escape_split(import->reader.line, import->reader.size, texts, most, &error);
@@ -294,7 +292,7 @@ static int take_line(struct import *import)
 /* -- Sending a batch --------------------------------------------------------------------------- */
 
 /* Whether it tells that a transaction which is sent again was carried out before. */
-static bool was_done(const struct store_answer *error)
+static bool was_done(const struct resp_reply *error)
 {
     static const char *const texts[] = { "ERR The ID specified in XADD is equal or smaller",
                                          "BUSYGROUP" };
@@ -309,33 +307,33 @@ static bool was_done(const struct store_answer *error)
 /* How far a batch has come. */
 struct attempt {
     bool is_again;
-    struct store_answer error; /* why it has stopped; STORE_NOTHING: there is no answer */
-    int refused;               /* the request that this is about; -1: none */
-    bool is_discarded;         /* it was a transaction, and nothing of it is carried out */
+    struct resp_reply error; /* why it has stopped; RESP_REPLY_NULL: there is no answer */
+    int refused;             /* the request that this is about; -1: none */
+    bool is_discarded;       /* it was a transaction, and nothing of it is carried out */
 };
 
 static bool take_piece(const struct import *import, struct attempt *attempt)
 {
-    struct store_answer *piece = &attempt->error;
+    struct resp_reply *piece = &attempt->error;
 
-    if (!store_answer(store_of(import->cli), piece))
-        *piece = (struct store_answer){ .type = STORE_NOTHING };
-    else if (piece->type != STORE_ERROR ||
+    if (!resp_client_read(resp_client_of(import->cli), piece))
+        *piece = (struct resp_reply){ .type = RESP_REPLY_NULL };
+    else if (piece->type != RESP_REPLY_ERROR ||
              (import->has_streams && attempt->is_again && was_done(piece)))
         return true;
     return false;
 }
 
 /* Reads the answers from that to request `first` on, with all that is in them, until one fails. */
-static bool take_answers(const struct import *import, int first, struct attempt *attempt)
+static bool take_replies(const struct import *import, int first, struct attempt *attempt)
 {
     for (int i = first; i < import->batch_requests; i++) {
         for (int64_t left = 1; left > 0; left--) {
             if (!take_piece(import, attempt)) {
-                attempt->refused = attempt->error.type == STORE_ERROR ? i : -1;
+                attempt->refused = attempt->error.type == RESP_REPLY_ERROR ? i : -1;
                 return false;
             }
-            left += attempt->error.type == STORE_ARRAY ? attempt->error.number : 0;
+            left += attempt->error.type == RESP_REPLY_ARRAY ? attempt->error.number : 0;
         }
     }
     return true;
@@ -344,22 +342,22 @@ static bool take_answers(const struct import *import, int first, struct attempt 
 /* Sends the batch. Returns whether all of it was carried out. */
 static bool try_batch(const struct import *import, struct attempt *attempt)
 {
-    struct store *store = store_of(import->cli);
+    struct resp_client *client = resp_client_of(import->cli);
 
     attempt->refused = -1;
     attempt->is_discarded = false;
     if (!import->has_streams) {
-        store_send(store, &import->batch);
-        return take_answers(import, 0, attempt);
+        resp_client_send(client, &import->batch);
+        return take_replies(import, 0, attempt);
     }
-    store_ask(store, 1, (struct store_word[]){ STORE_TEXT("MULTI") });
-    store_send(store, &import->batch);
-    store_ask(store, 1, (struct store_word[]){ STORE_TEXT("EXEC") });
+    resp_client_request(client, 1, (struct resp_word[]){ RESP_WORD("MULTI") });
+    resp_client_send(client, &import->batch);
+    resp_client_request(client, 1, (struct resp_word[]){ RESP_WORD("EXEC") });
     if (!take_piece(import, attempt))
         return false;
-    attempt->is_discarded = !take_answers(import, 0, attempt); /* QUEUED */
+    attempt->is_discarded = !take_replies(import, 0, attempt); /* QUEUED */
     return !attempt->is_discarded && take_piece(import, attempt) &&
-           take_answers(import, 0, attempt);
+           take_replies(import, 0, attempt);
 }
 
 /* Says which line was refused, if any, and what is stored. The requests after a refused one are
@@ -377,7 +375,7 @@ static int say_stopped(const struct import *import, struct attempt *attempt, int
                        import->name, line, import->first_line);
     if (attempt->is_discarded)
         return say_stored(import, code, line, "it is refused");
-    if (take_answers(import, attempt->refused + 1, attempt))
+    if (take_replies(import, attempt->refused + 1, attempt))
         return cli_say(code, "%s, line %lu: it is refused. All other lines up to %lu are stored",
                        import->name, line, import->last_line);
     return cli_say(
@@ -391,13 +389,13 @@ static int say_stopped(const struct import *import, struct attempt *attempt, int
 static int store_batch(struct import *import)
 {
     struct cli *cli = import->cli;
-    struct store *store = store_of(cli);
+    struct resp_client *client = resp_client_of(cli);
     const uint64_t began_ns = os_now_ns(cli->os);
     int code = 0;
 
     for (struct attempt attempt = { .refused = -1 }; code == 0; attempt.is_again = true) {
         const uint64_t sent_ns = os_now_ns(cli->os);
-        code = store_open(store);
+        code = resp_client_open(client);
         if (code != 0 && !attempt.is_again)
             return cli_say(code, "%s: stopped after line %lu", import->name,
                            import->first_line - 1);
@@ -408,15 +406,15 @@ static int store_batch(struct import *import)
             pace_rest(&import->pace, os_now_ns(cli->os) - sent_ns);
             return 0;
         }
-        const bool is_error = attempt.error.type == STORE_ERROR;
-        const bool may_pass = !is_error || store_may_pass(&attempt.error);
+        const bool is_error = attempt.error.type == RESP_REPLY_ERROR;
+        const bool may_pass = !is_error || resp_error_is_transient(&attempt.error);
         if (may_pass)
             attempt.refused = -1; /* no line is to blame */
         if (!may_pass || os_now_ns(cli->os) - began_ns > PATIENCE_NS)
             code = say_stopped(import, &attempt,
-                               is_error ? store_refused(store, &attempt.error)
+                               is_error ? resp_client_print_error(client, &attempt.error)
                                         : cli_say(CLI_NOT_DONE, "the nodes do not answer"));
-        store_leave(store);
+        resp_client_close(client);
         pace_retry();
     }
     return code;

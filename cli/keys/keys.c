@@ -18,7 +18,7 @@
 /* -- Reading arguments ------------------------------------------------------------------------- */
 
 /* Reads all of stdin, unchanged. The caller frees `bytes`. */
-static int read_input(struct store_word *value, char **bytes)
+static int read_input(struct resp_word *value, char **bytes)
 {
     size_t size = 0, capacity = 1 << 16;
 
@@ -40,14 +40,14 @@ static int read_input(struct store_word *value, char **bytes)
     }
     if (*bytes == NULL)
         abort();
-    *value = (struct store_word){ *bytes, size };
+    *value = (struct resp_word){ *bytes, size };
     if (size > VALUE_SIZE_MAX)
         return cli_say(CLI_MISUSED, "a value has at most %u bytes", VALUE_SIZE_MAX);
     return ferror(stdin) ? cli_say(CLI_MISUSED, "cannot read the value from stdin") : 0;
 }
 
 /* The value is argument `i`, or all of stdin without that argument. */
-static int read_value(struct cli *cli, int i, struct store_word *value, char **bytes)
+static int read_value(struct cli *cli, int i, struct resp_word *value, char **bytes)
 {
     *bytes = NULL;
     if (i >= cli->arguments.count && cli->reads_lines)
@@ -60,7 +60,7 @@ static int read_value(struct cli *cli, int i, struct store_word *value, char **b
 
 /* Writes the words of the request that set the expiry of --ttl. Returns how many there are; -1
  * after printing that it is not a time. */
-static int read_ttl(struct cli *cli, struct store_word words[static 2], char text[MS_TEXT_MAX])
+static int read_ttl(struct cli *cli, struct resp_word words[static 2], char text[MS_TEXT_MAX])
 {
     const char *ttl = cli_value(cli, OPTION_TTL);
     uint64_t ms;
@@ -71,8 +71,8 @@ static int read_ttl(struct cli *cli, struct store_word words[static 2], char tex
         (void)cli_say(CLI_MISUSED, "--ttl: '%s' is no number of seconds above 0", ttl);
         return -1;
     }
-    words[0] = (struct store_word)STORE_TEXT("PX");
-    words[1] = (struct store_word){ text, (size_t)snprintf(text, MS_TEXT_MAX, "%" PRIu64, ms) };
+    words[0] = (struct resp_word)RESP_WORD("PX");
+    words[1] = (struct resp_word){ text, (size_t)snprintf(text, MS_TEXT_MAX, "%" PRIu64, ms) };
     return 2;
 }
 
@@ -105,20 +105,20 @@ static void print_ttl(int64_t ttl_ms)
         printf("%" PRId64 ".%03d", ttl_ms / 1000, (int)(ttl_ms % 1000));
 }
 
-static void print_facts(const struct cli *cli, const struct walk_item *item)
+static void print_facts(const struct cli *cli, const struct scan_item *item)
 {
     printf("%" PRIu64 " ", item->version);
     print_ttl(item->ttl_ms);
-    if (item->type != WALK_STRING) {
+    if (item->type != SCAN_STRING) {
         (void)putchar(' ');
         cli_print_word(cli, item->name, item->name_size);
     }
-    for (size_t at = 0; item->type == WALK_STREAM && at < item->value_size;) {
-        const struct store_word word = words_next(item->value, &at);
+    for (size_t at = 0; item->type == SCAN_STREAM && at < item->value_size;) {
+        const struct resp_word word = word_list_next(item->value, &at);
         (void)putchar(' ');
         cli_print_word(cli, word.bytes, word.size);
     }
-    if (item->type != WALK_SET && item->type != WALK_STREAM) {
+    if (item->type != SCAN_SET && item->type != SCAN_STREAM) {
         (void)putchar(' ');
         cli_print_word(cli, item->value, item->value_size);
     }
@@ -127,19 +127,19 @@ static void print_facts(const struct cli *cli, const struct walk_item *item)
 
 /* -- The commands ------------------------------------------------------------------------------ */
 
-static int get_long(struct cli *cli, const struct store_word *key)
+static int get_long(struct cli *cli, const struct resp_word *key)
 {
-    const struct store_word words[] = { STORE_TEXT("RAFTKV.GETV"), *key };
-    struct store_answer answer, parts[3];
+    const struct resp_word words[] = { RESP_WORD("RAFTKV.GETV"), *key };
+    struct resp_reply reply, parts[3];
 
-    int code = store_call(cli, false, 2, words, &answer);
+    int code = resp_client_call(cli, false, 2, words, &reply);
     if (code != 0)
         return code;
-    if (answer.type != STORE_ARRAY)
+    if (reply.type != RESP_REPLY_ARRAY)
         return say_no_key();
-    if (!store_answers(store_of(cli), 3, parts))
+    if (!resp_client_read_many(resp_client_of(cli), 3, parts))
         return cli_say(CLI_NOT_DONE, "the node went away while it answered: try again");
-    print_facts(cli, &(struct walk_item){ .value = parts[0].bytes,
+    print_facts(cli, &(struct scan_item){ .value = parts[0].bytes,
                                           .value_size = parts[0].size,
                                           .version = (uint64_t)parts[1].number,
                                           .ttl_ms = parts[2].number });
@@ -148,8 +148,8 @@ static int get_long(struct cli *cli, const struct store_word *key)
 
 int run_get(struct cli *cli)
 {
-    struct store_answer answer;
-    struct store_word key;
+    struct resp_reply reply;
+    struct resp_word key;
 
     int code = check_raw(cli);
     if (code == 0)
@@ -157,32 +157,33 @@ int run_get(struct cli *cli)
     if (code == 0 && cli_value(cli, OPTION_LONG) != NULL)
         return get_long(cli, &key);
     if (code == 0)
-        code = store_call(cli, false, 2, (struct store_word[]){ STORE_TEXT("GET"), key }, &answer);
+        code =
+            resp_client_call(cli, false, 2, (struct resp_word[]){ RESP_WORD("GET"), key }, &reply);
     if (code != 0)
         return code;
-    if (answer.type != STORE_BYTES)
+    if (reply.type != RESP_REPLY_BULK)
         return say_no_key();
     if (cli_value(cli, OPTION_RAW) != NULL) {
-        (void)fwrite(answer.bytes, 1, answer.size, stdout);
+        (void)fwrite(reply.bytes, 1, reply.size, stdout);
         return CLI_DONE;
     }
-    escape_print(stdout, answer.bytes, answer.size, cli->terminal.is_ascii);
+    escape_print(stdout, reply.bytes, reply.size, cli->terminal.is_ascii);
     (void)putchar('\n');
     return CLI_DONE;
 }
 
 int run_set(struct cli *cli)
 {
-    struct store_word words[5] = { STORE_TEXT("SET") };
+    struct resp_word words[5] = { RESP_WORD("SET") };
     char ttl[MS_TEXT_MAX], *input = NULL;
-    struct store_answer answer;
+    struct resp_reply reply;
 
     int ttl_words = read_ttl(cli, words + 3, ttl);
     int code = ttl_words < 0 ? CLI_MISUSED : cli_read_word(cli, 0, &words[1]);
     if (code == 0)
         code = read_value(cli, 1, &words[2], &input);
     if (code == 0)
-        code = store_call(cli, true, 3 + ttl_words, words, &answer);
+        code = resp_client_call(cli, true, 3 + ttl_words, words, &reply);
     if (code == 0)
         printf("OK\n");
     free(input);
@@ -191,24 +192,24 @@ int run_set(struct cli *cli)
 
 int run_cas(struct cli *cli)
 {
-    struct store_word words[6] = { STORE_TEXT("RAFTKV.CAS") };
+    struct resp_word words[6] = { RESP_WORD("RAFTKV.CAS") };
     char ttl[MS_TEXT_MAX], *input = NULL;
     const char *version = cli->arguments.words[1];
-    struct store_answer answer;
+    struct resp_reply reply;
     uint64_t number;
 
     if (!arguments_number(version, 0, INT64_MAX, &number))
         return cli_say(CLI_MISUSED, "'%s' is no version: get --long prints it; 0: no such key",
                        version);
-    words[2] = (struct store_word){ version, strlen(version) };
+    words[2] = (struct resp_word){ version, strlen(version) };
     int ttl_words = read_ttl(cli, words + 4, ttl);
     int code = ttl_words < 0 ? CLI_MISUSED : cli_read_word(cli, 0, &words[1]);
     if (code == 0)
         code = read_value(cli, 2, &words[3], &input);
     if (code == 0)
-        code = store_call(cli, true, 4 + ttl_words, words, &answer);
+        code = resp_client_call(cli, true, 4 + ttl_words, words, &reply);
     if (code == 0)
-        printf("OK %" PRId64 "\n", answer.number);
+        printf("OK %" PRId64 "\n", reply.number);
     free(input);
     return code;
 }
@@ -218,25 +219,25 @@ int run_cas(struct cli *cli)
 static int put_element(struct cli *cli, const char *command)
 {
     const int count = 1 + cli->arguments.count;
-    struct store_word *words = calloc((size_t)count, sizeof *words), unit_and_ms[2];
+    struct resp_word *words = calloc((size_t)count, sizeof *words), unit_and_ms[2];
     char ttl[MS_TEXT_MAX], told[ID_TEXT_MAX] = "OK";
-    struct store_answer answer;
+    struct resp_reply reply;
 
     if (words == NULL)
         abort();
-    words[0] = (struct store_word){ command, strlen(command) };
+    words[0] = (struct resp_word){ command, strlen(command) };
     const int ttl_words = read_ttl(cli, unit_and_ms, ttl);
     int code = ttl_words < 0 ? CLI_MISUSED : 0;
     for (int i = 1; i < count && code == 0; i++)
         code = cli_read_word(cli, i - 1, &words[i]);
     if (code == 0)
-        code = store_call(cli, true, count, words, &answer);
-    if (code == 0 && answer.type == STORE_BYTES)
-        (void)snprintf(told, sizeof told, "%.*s", (int)answer.size, (const char *)answer.bytes);
+        code = resp_client_call(cli, true, count, words, &reply);
+    if (code == 0 && reply.type == RESP_REPLY_BULK)
+        (void)snprintf(told, sizeof told, "%.*s", (int)reply.size, (const char *)reply.bytes);
     if (code == 0 && ttl_words > 0)
-        code = store_call(cli, true, 3,
-                          (struct store_word[]){ STORE_TEXT("PEXPIRE"), words[1], unit_and_ms[1] },
-                          &answer);
+        code = resp_client_call(
+            cli, true, 3, (struct resp_word[]){ RESP_WORD("PEXPIRE"), words[1], unit_and_ms[1] },
+            &reply);
     if (code == 0)
         printf("%s\n", told);
     free(words);
@@ -270,34 +271,34 @@ int run_xadd(struct cli *cli)
 
 int run_del(struct cli *cli)
 {
-    struct store_answer answer;
-    struct store_word key;
+    struct resp_reply reply;
+    struct resp_word key;
     int64_t deleted = 0;
 
     for (int i = 0; i < cli->arguments.count; i++) {
         int code = cli_read_word(cli, i, &key);
         if (code == 0)
-            code =
-                store_call(cli, true, 2, (struct store_word[]){ STORE_TEXT("DEL"), key }, &answer);
+            code = resp_client_call(cli, true, 2, (struct resp_word[]){ RESP_WORD("DEL"), key },
+                                    &reply);
         if (code != 0)
             return code;
-        deleted += answer.number;
+        deleted += reply.number;
     }
     printf("%" PRId64 "\n", deleted);
     return deleted > 0 ? CLI_DONE : CLI_NO;
 }
 
-static int get_ttl(struct cli *cli, const struct store_word *key)
+static int get_ttl(struct cli *cli, const struct resp_word *key)
 {
-    struct store_answer answer;
+    struct resp_reply reply;
 
     int code =
-        store_call(cli, false, 2, (struct store_word[]){ STORE_TEXT("PTTL"), *key }, &answer);
+        resp_client_call(cli, false, 2, (struct resp_word[]){ RESP_WORD("PTTL"), *key }, &reply);
     if (code != 0)
         return code;
-    if (answer.number == -2)
+    if (reply.number == -2)
         return say_no_key();
-    print_ttl(answer.number);
+    print_ttl(reply.number);
     (void)putchar('\n');
     return CLI_DONE;
 }
@@ -305,8 +306,8 @@ static int get_ttl(struct cli *cli, const struct store_word *key)
 int run_ttl(struct cli *cli)
 {
     const char *time = cli->arguments.count > 1 ? cli->arguments.words[1] : NULL;
-    struct store_word words[3] = { STORE_TEXT("PEXPIRE") };
-    struct store_answer answer;
+    struct resp_word words[3] = { RESP_WORD("PEXPIRE") };
+    struct resp_reply reply;
     char text[MS_TEXT_MAX];
     uint64_t ms = 0;
 
@@ -319,18 +320,18 @@ int run_ttl(struct cli *cli)
     if (!is_never && (!arguments_seconds(time, &ms) || ms == 0))
         return cli_say(CLI_MISUSED, "'%s' is no number of seconds above 0, and not 'never'", time);
     if (is_never)
-        words[0] = (struct store_word)STORE_TEXT("PERSIST");
-    words[2] = (struct store_word){ text, (size_t)snprintf(text, sizeof text, "%" PRIu64, ms) };
-    code = store_call(cli, true, is_never ? 2 : 3, words, &answer);
+        words[0] = (struct resp_word)RESP_WORD("PERSIST");
+    words[2] = (struct resp_word){ text, (size_t)snprintf(text, sizeof text, "%" PRIu64, ms) };
+    code = resp_client_call(cli, true, is_never ? 2 : 3, words, &reply);
     if (code != 0)
         return code;
-    bool was_changed = answer.number != 0;
+    bool was_changed = reply.number != 0;
     if (!was_changed && is_never) { /* the key may exist without an expiry */
-        code = store_call(cli, false, 2, (struct store_word[]){ STORE_TEXT("PTTL"), words[1] },
-                          &answer);
+        code = resp_client_call(cli, false, 2, (struct resp_word[]){ RESP_WORD("PTTL"), words[1] },
+                                &reply);
         if (code != 0)
             return code;
-        was_changed = answer.number == -1;
+        was_changed = reply.number == -1;
     }
     if (!was_changed)
         return say_no_key();
@@ -338,7 +339,7 @@ int run_ttl(struct cli *cli)
     return CLI_DONE;
 }
 
-static void print_key(void *context, const struct walk_item *item)
+static void print_key(void *context, const struct scan_item *item)
 {
     const struct cli *cli = context;
     const bool has_facts = item->value != NULL || item->name != NULL;
@@ -357,12 +358,12 @@ static void print_key(void *context, const struct walk_item *item)
 
 int run_scan(struct cli *cli)
 {
-    struct walk keys = { .wants_values = cli_value(cli, OPTION_LONG) != NULL,
+    struct scan keys = { .wants_values = cli_value(cli, OPTION_LONG) != NULL,
                          .is_polite = true,
                          .visit = print_key,
                          .context = cli,
                          .file = stdout };
-    struct store_word pattern = { NULL, 0 };
+    struct resp_word pattern = { NULL, 0 };
 
     int code = check_raw(cli);
     if (code == 0 && cli->arguments.count > 0)
@@ -371,5 +372,5 @@ int run_scan(struct cli *cli)
         return code;
     keys.pattern = pattern.bytes;
     keys.pattern_size = pattern.size;
-    return walk(cli, &keys);
+    return scan_keys(cli, &keys);
 }

@@ -26,66 +26,66 @@ enum outcome {
 static const struct {
     const char *type, *by_page;
 } kinds[] = {
-    [WALK_STRING] = { "string", NULL },      [WALK_HASH] = { "hash", "HSCAN" },
-    [WALK_SET] = { "set", "SSCAN" },         [WALK_LIST] = { "list", "LRANGE" },
-    [WALK_SORTED_SET] = { "zset", "ZSCAN" }, [WALK_STREAM] = { "stream", NULL },
+    [SCAN_STRING] = { "string", NULL }, [SCAN_HASH] = { "hash", "HSCAN" },
+    [SCAN_SET] = { "set", "SSCAN" },    [SCAN_LIST] = { "list", "LRANGE" },
+    [SCAN_ZSET] = { "zset", "ZSCAN" },  [SCAN_STREAM] = { "stream", NULL },
 };
 
 struct reader {
     struct collection *collection;
-    struct store *store;
-    struct store_word key;
-    struct store_answer *answer; /* the last one */
+    struct resp_client *client;
+    struct resp_word key;
+    struct resp_reply *reply; /* the last one */
 };
 
 /* -- Answers ----------------------------------------------------------------------------------- */
 
-static struct store_word word_of(const char *text)
+static struct resp_word word_of(const char *text)
 {
-    return (struct store_word){ text, strlen(text) };
+    return (struct resp_word){ text, strlen(text) };
 }
 
 static void ask_about_key(struct reader *reader, const char *command)
 {
-    store_ask(reader->store, 2, (struct store_word[]){ word_of(command), reader->key });
+    resp_client_request(reader->client, 2, (struct resp_word[]){ word_of(command), reader->key });
 }
 
 /* Reads an answer. False: it is of another type, or there is none. */
-static bool take(struct reader *reader, enum store_answer_type type)
+static bool take(struct reader *reader, enum resp_reply_type type)
 {
-    if (store_answer(reader->store, reader->answer))
-        return reader->answer->type == type;
-    *reader->answer = (struct store_answer){ .type = STORE_NOTHING };
+    if (resp_client_read(reader->client, reader->reply))
+        return reader->reply->type == type;
+    *reader->reply = (struct resp_reply){ .type = RESP_REPLY_NULL };
     return false;
 }
 
 /* What it means that elements were not told. More answers may be on their way. */
 static enum outcome give_up(struct reader *reader)
 {
-    if (!store_is_gone(reader->answer))
+    if (!resp_error_is_gone(reader->reply))
         return FAILED;
-    store_leave(reader->store);
+    resp_client_close(reader->client);
     return IN_VAIN;
 }
 
 static bool take_ttl(struct reader *reader)
 {
-    if (!take(reader, STORE_NUMBER))
+    if (!take(reader, RESP_REPLY_INTEGER))
         return false;
-    reader->collection->ttl_ms = reader->answer->number;
+    reader->collection->ttl_ms = reader->reply->number;
     return true;
 }
 
 /* Of the last answer. False: there is no such key. */
 static bool take_type(struct reader *reader)
 {
-    const struct store_answer *answer = reader->answer;
+    const struct resp_reply *reply = reader->reply;
     bool exists = false;
 
-    for (int i = WALK_STRING; i <= WALK_STREAM && !exists; i++) {
-        reader->collection->type = (enum walk_type)i;
-        exists = answer->size == strlen(kinds[i].type) &&
-                 memcmp(answer->bytes, kinds[i].type, answer->size) == 0;
+    for (int i = SCAN_STRING; i <= SCAN_STREAM && !exists; i++) {
+        reader->collection->type = (enum scan_type)i;
+        exists = reply->size == strlen(kinds[i].type) &&
+                 memcmp(reply->bytes, kinds[i].type, reply->size) == 0;
     }
     return exists;
 }
@@ -94,7 +94,7 @@ static bool read_head(struct reader *reader)
 {
     ask_about_key(reader, "TYPE");
     ask_about_key(reader, "PTTL");
-    if (!take(reader, STORE_WORD))
+    if (!take(reader, RESP_REPLY_STATUS))
         return false;
     const bool exists = take_type(reader);
     if (!take_ttl(reader))
@@ -109,30 +109,30 @@ static bool read_head(struct reader *reader)
 /* Reads an array of them. */
 static bool take_elements(struct reader *reader, int64_t *count)
 {
-    if (!take(reader, STORE_ARRAY))
+    if (!take(reader, RESP_REPLY_ARRAY))
         return false;
-    *count = reader->answer->number;
+    *count = reader->reply->number;
     for (int64_t left = *count; left > 0; left--) {
-        if (!take(reader, STORE_BYTES))
+        if (!take(reader, RESP_REPLY_BULK))
             return false;
-        words_add(&reader->collection->words, reader->answer->bytes, reader->answer->size);
+        word_list_add(&reader->collection->words, reader->reply->bytes, reader->reply->size);
     }
     return true;
 }
 
-/* Of a list, the cursor is the place of the next element. */
+/* Of a list, the cursor is the index of the next element. */
 static void ask_for_page(struct reader *reader, const char *cursor)
 {
     const struct collection *collection = reader->collection;
-    const bool is_list = collection->type == WALK_LIST;
+    const bool is_list = collection->type == SCAN_LIST;
     char number[CURSOR_SIZE_MAX];
 
     (void)snprintf(number, sizeof number, "%llu",
                    is_list ? strtoull(cursor, NULL, 10) + collection->page - 1 : collection->page);
-    store_ask(reader->store, is_list ? 4 : 5,
-              (struct store_word[]){ word_of(kinds[collection->type].by_page), reader->key,
-                                     word_of(cursor), word_of(is_list ? number : "COUNT"),
-                                     word_of(number) });
+    resp_client_request(reader->client, is_list ? 4 : 5,
+                        (struct resp_word[]){ word_of(kinds[collection->type].by_page), reader->key,
+                                              word_of(cursor), word_of(is_list ? number : "COUNT"),
+                                              word_of(number) });
 }
 
 /* Moves the cursor behind the page: to "0" after the last. */
@@ -141,17 +141,17 @@ static bool take_page(struct reader *reader, char cursor[CURSOR_SIZE_MAX])
     const uint32_t page = reader->collection->page;
     int64_t count;
 
-    if (reader->collection->type == WALK_LIST) {
+    if (reader->collection->type == SCAN_LIST) {
         if (!take_elements(reader, &count))
             return false;
         (void)snprintf(cursor, CURSOR_SIZE_MAX, "%llu",
                        count < page ? 0 : strtoull(cursor, NULL, 10) + page);
         return true;
     }
-    if (!take(reader, STORE_ARRAY) || !take(reader, STORE_BYTES))
+    if (!take(reader, RESP_REPLY_ARRAY) || !take(reader, RESP_REPLY_BULK))
         return false;
-    (void)snprintf(cursor, CURSOR_SIZE_MAX, "%.*s", (int)reader->answer->size,
-                   (const char *)reader->answer->bytes);
+    (void)snprintf(cursor, CURSOR_SIZE_MAX, "%.*s", (int)reader->reply->size,
+                   (const char *)reader->reply->bytes);
     return take_elements(reader, &count);
 }
 
@@ -160,9 +160,9 @@ static bool read_pages(struct reader *reader)
     struct collection *collection = reader->collection;
     char cursor[CURSOR_SIZE_MAX] = "0";
 
-    if (collection->type == WALK_STREAM)
-        return stream_parts_read(reader->store, &reader->key, collection->page, &collection->words,
-                                 reader->answer);
+    if (collection->type == SCAN_STREAM)
+        return stream_parts_read(reader->client, &reader->key, collection->page, &collection->words,
+                                 reader->reply);
     do {
         ask_for_page(reader, cursor);
         if (!take_page(reader, cursor))
@@ -187,7 +187,7 @@ static enum outcome read_by_one_page(struct reader *reader)
 {
     char cursor[CURSOR_SIZE_MAX] = "0";
 
-    if (reader->collection->type == WALK_STREAM)
+    if (reader->collection->type == SCAN_STREAM)
         return IN_VAIN; /* no page has its groups */
     ask_for_page(reader, cursor);
     ask_about_key(reader, "PTTL");
@@ -200,37 +200,38 @@ static enum outcome read_by_one_page(struct reader *reader)
 /* Whether the watched key is as it was. Ends the watch. */
 static enum outcome confirm_watched(struct reader *reader)
 {
-    struct store_answer answers[3];
+    struct resp_reply replies[3];
 
-    store_ask(reader->store, 1, (struct store_word[]){ STORE_TEXT("MULTI") });
+    resp_client_request(reader->client, 1, (struct resp_word[]){ RESP_WORD("MULTI") });
     ask_about_key(reader, "PTTL");
-    store_ask(reader->store, 1, (struct store_word[]){ STORE_TEXT("EXEC") });
-    *reader->answer = (struct store_answer){ .type = STORE_NOTHING };
-    if (!store_answers(reader->store, 3, answers))
+    resp_client_request(reader->client, 1, (struct resp_word[]){ RESP_WORD("EXEC") });
+    *reader->reply = (struct resp_reply){ .type = RESP_REPLY_NULL };
+    if (!resp_client_read_many(reader->client, 3, replies))
         return FAILED;
-    if (answers[2].type == STORE_ARRAY)
+    if (replies[2].type == RESP_REPLY_ARRAY)
         return take_ttl(reader) ? GOOD : FAILED;
-    *reader->answer = answers[2];
-    if (answers[2].type == STORE_NOTHING)
+    *reader->reply = replies[2];
+    if (replies[2].type == RESP_REPLY_NULL)
         return IN_VAIN;
-    if (store_may_pass(&answers[2]))
+    if (resp_error_is_transient(&replies[2]))
         return FAILED;
-    store_leave(reader->store); /* the user has no right to one of them */
+    resp_client_close(reader->client); /* the user has no right to one of them */
     return IN_VAIN;
 }
 
 static bool has_elements(const struct collection *collection)
 {
-    return collection->type != WALK_STRING && collection->ttl_ms != TTL_NO_KEY;
+    return collection->type != SCAN_STRING && collection->ttl_ms != TTL_NO_KEY;
 }
 
 static enum outcome read_frozen(struct reader *reader)
 {
     ask_about_key(reader, "RAFTKV.FREEZE");
-    if (!take(reader, STORE_WORD))
-        return reader->answer->type == STORE_ERROR && !store_may_pass(reader->answer) ? IN_VAIN
-                                                                                      : FAILED;
-    const bool is_frozen = take_type(reader) && reader->collection->type != WALK_STRING;
+    if (!take(reader, RESP_REPLY_STATUS))
+        return reader->reply->type == RESP_REPLY_ERROR && !resp_error_is_transient(reader->reply)
+                   ? IN_VAIN
+                   : FAILED;
+    const bool is_frozen = take_type(reader) && reader->collection->type != SCAN_STRING;
     if (!read_head(reader))
         return FAILED;
     if (!has_elements(reader->collection))
@@ -244,15 +245,15 @@ static enum outcome read_frozen(struct reader *reader)
 static enum outcome read_watched(struct reader *reader)
 {
     ask_about_key(reader, "WATCH");
-    const bool is_watched = take(reader, STORE_WORD);
-    if (!is_watched && !store_is_denied(reader->answer))
+    const bool is_watched = take(reader, RESP_REPLY_STATUS);
+    if (!is_watched && !resp_error_is_noperm(reader->reply))
         return FAILED;
     if (!is_watched && reader->collection->attempt < ATTEMPT_LAST)
         return IN_VAIN;
     if (!read_head(reader))
         return FAILED;
     if (!has_elements(reader->collection)) {
-        store_leave(reader->store); /* which ends the watch */
+        resp_client_close(reader->client); /* which ends the watch */
         return GOOD;
     }
     if (!read_pages(reader))
@@ -271,10 +272,10 @@ static enum outcome read_by(struct reader *reader, enum way way)
     return read_by_one_page(reader);
 }
 
-bool collection_try(struct collection *collection, struct store *store,
-                    const struct store_word *key, struct store_answer *error)
+bool collection_try(struct collection *collection, struct resp_client *client,
+                    const struct resp_word *key, struct resp_reply *error)
 {
-    struct reader reader = { collection, store, *key, error };
+    struct reader reader = { collection, client, *key, error };
     struct buffer *words = &collection->words;
 
     buffer_take(words, words->size);

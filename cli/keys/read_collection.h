@@ -5,9 +5,9 @@
  * read under WATCH, up to three times, and in the end they are taken as they are.
  *
  *     struct collection collection = { .page = COLLECTION_PAGE };
- *     while (!collection.is_read && store_open(store) == 0)
- *         if (!collection_try(&collection, store, &key, &error))
- *             store_leave(store);
+ *     while (!collection.is_read && resp_client_open(client) == 0)
+ *         if (!collection_try(&collection, client, &key, &error))
+ *             resp_client_close(client);
  *
  * The whole collection is in memory: only after its last page is it known whether the first counts. */
 #pragma once
@@ -23,7 +23,7 @@ struct collection {
     size_t size_max;     /* of `words` in any attempt: it grows as long as there is progress */
     bool is_read;        /* the rest is the result */
     bool is_mixed;       /* its pages may be of different moments */
-    enum walk_type type; /* WALK_STRING: the key has become one */
+    enum scan_type type; /* SCAN_STRING: the key has become one */
     int64_t ttl_ms;      /* -1: it never expires */
     /* cli/resp/word_list.h: members or elements; fields with their values, members with their scores; or the
      * commands of a stream (cli/keys/read_stream.h). Empty: the key is gone. */
@@ -31,8 +31,8 @@ struct collection {
 };
 
 /* Makes the next attempt. False: it must be made again, on another connection. `error` is the reason,
- * or STORE_NOTHING. */
-bool collection_try(struct collection *collection, struct store *store,
-                    const struct store_word *key, struct store_answer *error);
+ * or RESP_REPLY_NULL. */
+bool collection_try(struct collection *collection, struct resp_client *client,
+                    const struct resp_word *key, struct resp_reply *error);
 /* Afterwards it is ready for another key. */
 void collection_release(struct collection *collection);

@@ -20,35 +20,35 @@ struct stream_parts {
 
 struct reader {
     struct stream_parts *parts;
-    struct store *store;
-    struct store_word key;
+    struct resp_client *client;
+    struct resp_word key;
     struct buffer *commands;
-    struct store_answer *answer; /* the last one */
+    struct resp_reply *reply; /* the last one */
 };
 
 /* -- Answers ----------------------------------------------------------------------------------- */
 
 static bool next_answer(struct reader *reader)
 {
-    if (store_answer(reader->store, reader->answer))
+    if (resp_client_read(reader->client, reader->reply))
         return true;
-    *reader->answer = (struct store_answer){ .type = STORE_NOTHING };
+    *reader->reply = (struct resp_reply){ .type = RESP_REPLY_NULL };
     return false;
 }
 
 /* Reads an answer. False: it is of another type, or there is none. */
-static bool take(struct reader *reader, enum store_answer_type type)
+static bool take(struct reader *reader, enum resp_reply_type type)
 {
-    return next_answer(reader) && reader->answer->type == type;
+    return next_answer(reader) && reader->reply->type == type;
 }
 
 /* Reads the answers that an array has, which are borrowed together. */
-static bool take_all(struct reader *reader, int count, struct store_answer *answers)
+static bool take_all(struct reader *reader, int count, struct resp_reply *replies)
 {
-    if (!take(reader, STORE_ARRAY))
+    if (!take(reader, RESP_REPLY_ARRAY))
         return false;
-    *reader->answer = (struct store_answer){ .type = STORE_NOTHING };
-    return store_answers(reader->store, count, answers);
+    *reader->reply = (struct resp_reply){ .type = RESP_REPLY_NULL };
+    return resp_client_read_many(reader->client, count, replies);
 }
 
 /* Reads so many answers, with all that is in them. */
@@ -57,7 +57,7 @@ static bool skip(struct reader *reader, int64_t count)
     for (; count > 0; count--) {
         if (!next_answer(reader))
             return false;
-        count += reader->answer->type == STORE_ARRAY ? reader->answer->number : 0;
+        count += reader->reply->type == RESP_REPLY_ARRAY ? reader->reply->number : 0;
     }
     return true;
 }
@@ -66,33 +66,33 @@ static bool skip(struct reader *reader, int64_t count)
 
 static void add(struct reader *reader, const void *bytes, size_t size)
 {
-    words_add(reader->commands, bytes, size);
+    word_list_add(reader->commands, bytes, size);
 }
 
 static void add_text(struct reader *reader, const char *text)
 {
-    words_add(reader->commands, text, strlen(text));
+    word_list_add(reader->commands, text, strlen(text));
 }
 
-static struct store_word print(int64_t number, char digits[NUMBER_SIZE])
+static struct resp_word print(int64_t number, char digits[NUMBER_SIZE])
 {
-    return (struct store_word){ digits, (size_t)snprintf(digits, NUMBER_SIZE, "%" PRId64, number) };
+    return (struct resp_word){ digits, (size_t)snprintf(digits, NUMBER_SIZE, "%" PRId64, number) };
 }
 
 /* Adds what it tells: a word, the digits of a number, or nothing. */
-static void add_answer(struct buffer *words, const struct store_answer *answer)
+static void add_answer(struct buffer *words, const struct resp_reply *reply)
 {
     char digits[NUMBER_SIZE];
-    struct store_word word = { answer->bytes, answer->type == STORE_BYTES ? answer->size : 0 };
+    struct resp_word word = { reply->bytes, reply->type == RESP_REPLY_BULK ? reply->size : 0 };
 
-    if (answer->type == STORE_NUMBER)
-        word = print(answer->number, digits);
-    words_add(words, word.bytes, word.size);
+    if (reply->type == RESP_REPLY_INTEGER)
+        word = print(reply->number, digits);
+    word_list_add(words, word.bytes, word.size);
 }
 
-static size_t begin_command(struct reader *reader, const char *name, const struct store_word *idle)
+static size_t begin_command(struct reader *reader, const char *name, const struct resp_word *idle)
 {
-    const size_t begin = words_begin(reader->commands);
+    const size_t begin = word_list_begin(reader->commands);
 
     add_text(reader, name);
     add(reader, idle != NULL ? idle->bytes : "", idle != NULL ? idle->size : 0);
@@ -101,7 +101,7 @@ static size_t begin_command(struct reader *reader, const char *name, const struc
 
 static void end_command(struct reader *reader, size_t begin)
 {
-    words_end(reader->commands, begin);
+    word_list_end(reader->commands, begin);
 }
 
 /* -- Entries ----------------------------------------------------------------------------------- */
@@ -111,30 +111,30 @@ struct from {
     char text[STREAM_ID_SIZE + 1];
 };
 
-static struct store_word next_id(const struct stream_parts *parts, struct from *from)
+static struct resp_word next_id(const struct stream_parts *parts, struct from *from)
 {
     const char *sign = parts->after[0] == '\0' ? "-" : "(";
 
-    return (struct store_word){ from->text, (size_t)snprintf(from->text, sizeof from->text, "%s%s",
-                                                             sign, parts->after) };
+    return (struct resp_word){ from->text, (size_t)snprintf(from->text, sizeof from->text, "%s%s",
+                                                            sign, parts->after) };
 }
 
 /* Adds the words of an entry, and tells its id. */
 static bool read_entry(struct reader *reader, char id[STREAM_ID_SIZE])
 {
-    struct store_answer *answer = reader->answer;
+    struct resp_reply *reply = reader->reply;
     const size_t begin = begin_command(reader, "xadd", NULL);
 
-    if (!take(reader, STORE_ARRAY) || !take(reader, STORE_BYTES))
+    if (!take(reader, RESP_REPLY_ARRAY) || !take(reader, RESP_REPLY_BULK))
         return false;
-    (void)snprintf(id, STREAM_ID_SIZE, "%.*s", (int)answer->size, (const char *)answer->bytes);
+    (void)snprintf(id, STREAM_ID_SIZE, "%.*s", (int)reply->size, (const char *)reply->bytes);
     add_text(reader, id);
-    if (!take(reader, STORE_ARRAY))
+    if (!take(reader, RESP_REPLY_ARRAY))
         return false;
-    for (int64_t left = answer->number; left > 0; left--) {
-        if (!take(reader, STORE_BYTES))
+    for (int64_t left = reply->number; left > 0; left--) {
+        if (!take(reader, RESP_REPLY_BULK))
             return false;
-        add(reader, answer->bytes, answer->size);
+        add(reader, reply->bytes, reply->size);
     }
     end_command(reader, begin);
     return true;
@@ -146,12 +146,13 @@ static bool read_entries(struct reader *reader, uint32_t most)
     char digits[NUMBER_SIZE], id[STREAM_ID_SIZE] = "";
     struct from from;
 
-    store_ask(reader->store, 6,
-              (struct store_word[]){ STORE_TEXT("XRANGE"), reader->key, next_id(parts, &from),
-                                     STORE_TEXT("+"), STORE_TEXT("COUNT"), print(most, digits) });
-    if (!take(reader, STORE_ARRAY))
+    resp_client_request(reader->client, 6,
+                        (struct resp_word[]){ RESP_WORD("XRANGE"), reader->key,
+                                              next_id(parts, &from), RESP_WORD("+"),
+                                              RESP_WORD("COUNT"), print(most, digits) });
+    if (!take(reader, RESP_REPLY_ARRAY))
         return false;
-    const int64_t count = reader->answer->number;
+    const int64_t count = reader->reply->number;
     for (int64_t left = count; left > 0; left--)
         if (!read_entry(reader, id))
             return false;
@@ -189,7 +190,7 @@ static void set_ids(struct reader *reader)
         make_empty(reader);
     const size_t begin = begin_command(reader, "xsetid", NULL);
     for (size_t i = 0; i < sizeof names / sizeof names[0]; i++) {
-        const struct store_word word = words_next(buffer_front(&reader->parts->ids), &at);
+        const struct resp_word word = word_list_next(buffer_front(&reader->parts->ids), &at);
         add(reader, word.bytes, word.size);
         if (names[i] != NULL)
             add_text(reader, names[i]);
@@ -201,7 +202,7 @@ static void set_ids(struct reader *reader)
 static bool take_ids(struct reader *reader)
 {
     struct buffer *ids = &reader->parts->ids;
-    struct store_answer facts[STREAM_FACTS];
+    struct resp_reply facts[STREAM_FACTS];
 
     if (!take_all(reader, STREAM_FACTS, facts))
         return false;
@@ -213,8 +214,9 @@ static bool take_ids(struct reader *reader)
 
 static bool read_head(struct reader *reader)
 {
-    store_ask(reader->store, 3,
-              (struct store_word[]){ STORE_TEXT("XINFO"), STORE_TEXT("STREAM"), reader->key });
+    resp_client_request(
+        reader->client, 3,
+        (struct resp_word[]){ RESP_WORD("XINFO"), RESP_WORD("STREAM"), reader->key });
     if (!take_ids(reader))
         return false;
     set_ids(reader);
@@ -225,16 +227,17 @@ static bool read_state(struct reader *reader)
 {
     struct stream_parts *parts = reader->parts;
     struct buffer *groups = &parts->groups;
-    struct store_answer facts[GROUP_ANSWERS];
+    struct resp_reply facts[GROUP_ANSWERS];
 
     if (!read_head(reader))
         return false;
-    store_ask(reader->store, 3,
-              (struct store_word[]){ STORE_TEXT("XINFO"), STORE_TEXT("GROUPS"), reader->key });
-    if (!take(reader, STORE_ARRAY))
+    resp_client_request(
+        reader->client, 3,
+        (struct resp_word[]){ RESP_WORD("XINFO"), RESP_WORD("GROUPS"), reader->key });
+    if (!take(reader, RESP_REPLY_ARRAY))
         return false;
     buffer_take(groups, groups->size);
-    for (int64_t left = reader->answer->number; left > 0; left--) {
+    for (int64_t left = reader->reply->number; left > 0; left--) {
         if (!take_all(reader, GROUP_ANSWERS, facts))
             return false;
         add_answer(groups, &facts[GROUP_NAME]);
@@ -248,7 +251,7 @@ static bool read_state(struct reader *reader)
 /* -- What a group has delivered ---------------------------------------------------------------- */
 
 struct group {
-    struct store_word name, last_id, read;
+    struct resp_word name, last_id, read;
     size_t size; /* of its words */
 };
 
@@ -257,13 +260,13 @@ static struct group first_group(const struct stream_parts *parts)
     const uint8_t *words = buffer_front(&parts->groups);
     struct group group = { .size = 0 };
 
-    group.name = words_next(words, &group.size);
-    group.last_id = words_next(words, &group.size);
-    group.read = words_next(words, &group.size);
+    group.name = word_list_next(words, &group.size);
+    group.last_id = word_list_next(words, &group.size);
+    group.read = word_list_next(words, &group.size);
     return group;
 }
 
-static size_t begin_of_group(struct reader *reader, const char *name, const struct store_word *idle)
+static size_t begin_of_group(struct reader *reader, const char *name, const struct resp_word *idle)
 {
     const size_t begin = begin_command(reader, name, idle);
     const struct group group = first_group(reader->parts);
@@ -275,17 +278,17 @@ static size_t begin_of_group(struct reader *reader, const char *name, const stru
 /* Reads the name of a consumer, which is the first of the facts about it. */
 static bool read_consumer(struct reader *reader)
 {
-    const struct store_answer *answer = reader->answer;
+    const struct resp_reply *reply = reader->reply;
 
-    if (!take(reader, STORE_ARRAY))
+    if (!take(reader, RESP_REPLY_ARRAY))
         return false;
-    const int64_t facts = answer->number;
-    if (!take(reader, STORE_BYTES)) /* "name" */
+    const int64_t facts = reply->number;
+    if (!take(reader, RESP_REPLY_BULK)) /* "name" */
         return false;
-    if (!take(reader, STORE_BYTES))
+    if (!take(reader, RESP_REPLY_BULK))
         return false;
     const size_t begin = begin_of_group(reader, "xgroup createconsumer", NULL);
-    add(reader, answer->bytes, answer->size);
+    add(reader, reply->bytes, reply->size);
     end_command(reader, begin);
     return skip(reader, facts - 2);
 }
@@ -305,9 +308,9 @@ static void create_group(struct reader *reader)
 
 static bool read_consumers(struct reader *reader)
 {
-    if (!take(reader, STORE_ARRAY))
+    if (!take(reader, RESP_REPLY_ARRAY))
         return false;
-    for (int64_t left = reader->answer->number; left > 0; left--)
+    for (int64_t left = reader->reply->number; left > 0; left--)
         if (!read_consumer(reader))
             return false;
     return true;
@@ -316,9 +319,9 @@ static bool read_consumers(struct reader *reader)
 static bool read_group(struct reader *reader)
 {
     create_group(reader);
-    store_ask(reader->store, 4,
-              (struct store_word[]){ STORE_TEXT("XINFO"), STORE_TEXT("CONSUMERS"), reader->key,
-                                     first_group(reader->parts).name });
+    resp_client_request(reader->client, 4,
+                        (struct resp_word[]){ RESP_WORD("XINFO"), RESP_WORD("CONSUMERS"),
+                                              reader->key, first_group(reader->parts).name });
     if (!read_consumers(reader))
         return false;
     reader->parts->stage = STREAM_PENDING;
@@ -335,13 +338,13 @@ static void end_group(struct stream_parts *parts)
 /* What XPENDING tells of an entry. */
 enum { PENDING_ID, PENDING_CONSUMER, PENDING_IDLE, PENDING_TIMES, PENDING_ANSWERS };
 
-static void next_pending(const struct buffer *pending, size_t *at, struct store_word *facts)
+static void next_pending(const struct buffer *pending, size_t *at, struct resp_word *facts)
 {
     for (int i = 0; i < PENDING_ANSWERS; i++)
-        facts[i] = words_next(buffer_front(pending), at);
+        facts[i] = word_list_next(buffer_front(pending), at);
 }
 
-static void claim(struct reader *reader, const struct store_word *facts)
+static void claim(struct reader *reader, const struct resp_word *facts)
 {
     const size_t begin = begin_of_group(reader, "xclaim", &facts[PENDING_IDLE]);
 
@@ -358,21 +361,21 @@ static void claim(struct reader *reader, const struct store_word *facts)
 /* Claims those that still have an entry. */
 static bool claim_all(struct reader *reader, const struct buffer *pending)
 {
-    struct store_word facts[PENDING_ANSWERS];
+    struct resp_word facts[PENDING_ANSWERS];
 
     for (size_t at = 0; at < pending->size;) {
         next_pending(pending, &at, facts);
-        store_ask(reader->store, 4,
-                  (struct store_word[]){ STORE_TEXT("XRANGE"), reader->key, facts[PENDING_ID],
-                                         facts[PENDING_ID] });
+        resp_client_request(reader->client, 4,
+                            (struct resp_word[]){ RESP_WORD("XRANGE"), reader->key,
+                                                  facts[PENDING_ID], facts[PENDING_ID] });
     }
     for (size_t at = 0; at < pending->size;) {
         next_pending(pending, &at, facts);
-        if (!take(reader, STORE_ARRAY))
+        if (!take(reader, RESP_REPLY_ARRAY))
             return false;
-        if (reader->answer->number > 0)
+        if (reader->reply->number > 0)
             claim(reader, facts);
-        if (!skip(reader, reader->answer->number))
+        if (!skip(reader, reader->reply->number))
             return false;
     }
     (void)snprintf(reader->parts->after, STREAM_ID_SIZE, "%.*s", (int)facts[PENDING_ID].size,
@@ -382,19 +385,19 @@ static bool claim_all(struct reader *reader, const struct buffer *pending)
 
 static bool read_pending(struct reader *reader, uint32_t most)
 {
-    struct store_answer facts[PENDING_ANSWERS];
+    struct resp_reply facts[PENDING_ANSWERS];
     struct buffer pending = { 0 };
     char digits[NUMBER_SIZE];
     bool is_read = true;
     struct from from;
 
-    store_ask(reader->store, 6,
-              (struct store_word[]){ STORE_TEXT("XPENDING"), reader->key,
-                                     first_group(reader->parts).name, next_id(reader->parts, &from),
-                                     STORE_TEXT("+"), print(most, digits) });
-    if (!take(reader, STORE_ARRAY))
+    resp_client_request(
+        reader->client, 6,
+        (struct resp_word[]){ RESP_WORD("XPENDING"), reader->key, first_group(reader->parts).name,
+                              next_id(reader->parts, &from), RESP_WORD("+"), print(most, digits) });
+    if (!take(reader, RESP_REPLY_ARRAY))
         return false;
-    const int64_t count = reader->answer->number;
+    const int64_t count = reader->reply->number;
     for (int64_t left = count; left > 0 && is_read; left--) {
         is_read = take_all(reader, PENDING_ANSWERS, facts);
         for (int i = 0; i < PENDING_ANSWERS && is_read; i++)
@@ -432,12 +435,12 @@ static void release(struct stream_parts *parts)
     buffer_release(&parts->groups);
 }
 
-bool stream_parts_read(struct store *store, const struct store_word *key, uint32_t most,
-                       struct buffer *commands, struct store_answer *error)
+bool stream_parts_read(struct resp_client *client, const struct resp_word *key, uint32_t most,
+                       struct buffer *commands, struct resp_reply *error)
 {
     struct stream_parts parts = { .stage = STREAM_ENTRIES };
     struct buffer part = { 0 };
-    struct reader reader = { &parts, store, *key, &part, error };
+    struct reader reader = { &parts, client, *key, &part, error };
 
     while (parts.stage != STREAM_OVER && read_part(&reader, most)) {
         if (part.size == 0)

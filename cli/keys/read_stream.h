@@ -16,6 +16,6 @@
  * entry was idle, or ""; and what follows the key.
  *
  * Adds the commands of the stream, which is read in parts of at most `most` entries. False: `error` is
- * the reason, or STORE_NOTHING; only whole parts were added, and more answers may be on their way. */
-bool stream_parts_read(struct store *store, const struct store_word *key, uint32_t most,
-                       struct buffer *commands, struct store_answer *error);
+ * the reason, or RESP_REPLY_NULL; only whole parts were added, and more answers may be on their way. */
+bool stream_parts_read(struct resp_client *client, const struct resp_word *key, uint32_t most,
+                       struct buffer *commands, struct resp_reply *error);

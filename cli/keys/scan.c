@@ -15,10 +15,10 @@
 #define CURSOR_SIZE_MAX 24
 #define PATIENCE 6 /* how many time-outs may pass without progress */
 
-struct walker {
+struct scanner {
     struct cli *cli;
-    struct store *store;
-    const struct walk *walk;
+    struct resp_client *client;
+    const struct scan *scan;
     char cursor[CURSOR_SIZE_MAX], next_cursor[CURSOR_SIZE_MAX];
     /* The keys of the current step that were not visited yet, each after its size. */
     struct buffer keys;
@@ -30,7 +30,7 @@ struct walker {
     uint32_t group;     /* how many values are requested together */
     uint64_t group_bytes;
     struct pace pace;
-    uint64_t moved_ns;  /* when the walk last made progress */
+    uint64_t moved_ns;  /* when the scan last made progress */
     uint64_t visits_ns; /* time that `visit` took in this step, which the nodes did not work */
 };
 
@@ -38,305 +38,307 @@ struct walker {
 
 /* After a temporary error or a lost connection, leaves the node and returns STEP_AGAIN, until the
  * patience is over. Returns an exit code after any other error. `error` may be NULL. */
-static int try_again(struct walker *walker, const struct store_answer *error)
+static int try_again(struct scanner *scanner, const struct resp_reply *error)
 {
-    const struct cli *cli = walker->cli;
-    bool is_over = os_now_ns(cli->os) - walker->moved_ns > PATIENCE * cli->timeout_ns;
-    uint32_t *page = &walker->collection.page;
+    const struct cli *cli = scanner->cli;
+    bool is_over = os_now_ns(cli->os) - scanner->moved_ns > PATIENCE * cli->timeout_ns;
+    uint32_t *page = &scanner->collection.page;
     char reason[CONNECTION_REASON_MAX];
 
-    if (error != NULL && store_wants_less(error) && *page > 1) {
+    if (error != NULL && resp_error_is_too_much(error) && *page > 1) {
         *page = *page > 8 ? *page / 8 : 1;
-        store_leave(walker->store);
+        resp_client_close(scanner->client);
         return STEP_AGAIN;
     }
-    if (error != NULL && (is_over || !store_may_pass(error)))
-        return store_refused(walker->store, error);
+    if (error != NULL && (is_over || !resp_error_is_transient(error)))
+        return resp_client_print_error(scanner->client, error);
     if (is_over)
         return cli_say(CLI_NOT_DONE, "no answer: %s",
-                       connection_reason(&walker->store->connection, reason, sizeof reason));
+                       connection_reason(&scanner->client->connection, reason, sizeof reason));
     pace_retry();
-    store_leave(walker->store);
+    resp_client_close(scanner->client);
     return STEP_AGAIN;
 }
 
 /* -- Reading keys ------------------------------------------------------------------------------ */
 
 /* Reads the next keys, and the cursor after them. */
-static int take_keys(struct walker *walker)
+static int take_keys(struct scanner *scanner)
 {
-    struct store *store = walker->store;
-    const struct walk *walk = walker->walk;
-    const struct store_word words[] = {
-        STORE_TEXT("SCAN"),  { walker->cursor, strlen(walker->cursor) },
-        STORE_TEXT("COUNT"), STORE_TEXT(KEYS_AT_ONCE),
-        STORE_TEXT("MATCH"), { walk->pattern, walk->pattern_size },
+    struct resp_client *client = scanner->client;
+    const struct scan *scan = scanner->scan;
+    const struct resp_word words[] = {
+        RESP_WORD("SCAN"),  { scanner->cursor, strlen(scanner->cursor) },
+        RESP_WORD("COUNT"), RESP_WORD(KEYS_AT_ONCE),
+        RESP_WORD("MATCH"), { scan->pattern, scan->pattern_size },
     };
-    struct store_answer answer;
+    struct resp_reply reply;
 
-    store_ask(store, walk->pattern != NULL ? 6 : 4, words);
-    if (!store_answer(store, &answer))
-        return try_again(walker, NULL);
-    if (answer.type != STORE_ARRAY)
-        return try_again(walker, &answer);
-    if (!store_answer(store, &answer))
-        return try_again(walker, NULL);
-    (void)snprintf(walker->next_cursor, sizeof walker->next_cursor, "%.*s", (int)answer.size,
-                   (const char *)answer.bytes);
-    bool is_whole = store_answer(store, &answer);
-    for (int64_t left = is_whole ? answer.number : 0; left > 0 && is_whole; left--) {
-        is_whole = store_answer(store, &answer);
+    resp_client_request(client, scan->pattern != NULL ? 6 : 4, words);
+    if (!resp_client_read(client, &reply))
+        return try_again(scanner, NULL);
+    if (reply.type != RESP_REPLY_ARRAY)
+        return try_again(scanner, &reply);
+    if (!resp_client_read(client, &reply))
+        return try_again(scanner, NULL);
+    (void)snprintf(scanner->next_cursor, sizeof scanner->next_cursor, "%.*s", (int)reply.size,
+                   (const char *)reply.bytes);
+    bool is_whole = resp_client_read(client, &reply);
+    for (int64_t left = is_whole ? reply.number : 0; left > 0 && is_whole; left--) {
+        is_whole = resp_client_read(client, &reply);
         if (is_whole)
-            words_add(&walker->keys, answer.bytes, answer.size);
-        walker->key_count += is_whole;
+            word_list_add(&scanner->keys, reply.bytes, reply.size);
+        scanner->key_count += is_whole;
     }
     if (is_whole)
         return 0;
-    buffer_take(&walker->keys, walker->keys.size);
-    walker->key_count = 0;
-    return try_again(walker, NULL);
+    buffer_take(&scanner->keys, scanner->keys.size);
+    scanner->key_count = 0;
+    return try_again(scanner, NULL);
 }
 
 /* -- Reading values ---------------------------------------------------------------------------- */
 
-static void visit(struct walker *walker, const struct walk_item *item)
+static void visit(struct scanner *scanner, const struct scan_item *item)
 {
-    uint64_t began_ns = os_now_ns(walker->cli->os);
+    uint64_t began_ns = os_now_ns(scanner->cli->os);
 
-    walker->walk->visit(walker->walk->context, item);
-    walker->done += item->is_first;
-    walker->moved_ns = os_now_ns(walker->cli->os);
-    walker->visits_ns += walker->moved_ns - began_ns;
+    scanner->scan->visit(scanner->scan->context, item);
+    scanner->done += item->is_first;
+    scanner->moved_ns = os_now_ns(scanner->cli->os);
+    scanner->visits_ns += scanner->moved_ns - began_ns;
 }
 
-static void drop_key(struct walker *walker, size_t size)
+static void drop_key(struct scanner *scanner, size_t size)
 {
-    buffer_take(&walker->keys, size);
-    walker->key_count--;
+    buffer_take(&scanner->keys, size);
+    scanner->key_count--;
 }
 
 /* Reads the value of the first key, visits it and drops the key. So each key is visited once, even
  * if the node goes away. */
-static int take_value(struct walker *walker)
+static int take_value(struct scanner *scanner)
 {
-    struct store_answer head, parts[3];
+    struct resp_reply head, parts[3];
     size_t key_size = 0;
-    const struct store_word key = words_next(buffer_front(&walker->keys), &key_size);
+    const struct resp_word key = word_list_next(buffer_front(&scanner->keys), &key_size);
 
-    if (!store_answer(walker->store, &head))
-        return try_again(walker, NULL);
-    bool is_string = !store_is_of_type(&head);
-    if (head.type == STORE_ERROR && is_string)
-        return try_again(walker, &head);
+    if (!resp_client_read(scanner->client, &head))
+        return try_again(scanner, NULL);
+    bool is_string = !resp_error_is_wrongtype(&head);
+    if (head.type == RESP_REPLY_ERROR && is_string)
+        return try_again(scanner, &head);
     if (!is_string)
-        words_add(&walker->collections, key.bytes, key.size);
-    if (head.type == STORE_ARRAY) { /* else the key has expired or was deleted */
-        if (!store_answers(walker->store, 3, parts))
-            return try_again(walker, NULL);
-        walker->group_bytes += parts[0].size;
-        visit(walker, &(struct walk_item){ .key = key.bytes,
-                                           .key_size = key.size,
-                                           .value = parts[0].bytes,
-                                           .value_size = parts[0].size,
-                                           .version = (uint64_t)parts[1].number,
-                                           .ttl_ms = parts[2].number,
-                                           .is_first = true });
+        word_list_add(&scanner->collections, key.bytes, key.size);
+    if (head.type == RESP_REPLY_ARRAY) { /* else the key has expired or was deleted */
+        if (!resp_client_read_many(scanner->client, 3, parts))
+            return try_again(scanner, NULL);
+        scanner->group_bytes += parts[0].size;
+        visit(scanner, &(struct scan_item){ .key = key.bytes,
+                                            .key_size = key.size,
+                                            .value = parts[0].bytes,
+                                            .value_size = parts[0].size,
+                                            .version = (uint64_t)parts[1].number,
+                                            .ttl_ms = parts[2].number,
+                                            .is_first = true });
     }
-    drop_key(walker, key_size);
+    drop_key(scanner, key_size);
     return 0;
 }
 
 /* Requests a group of values. Their sizes are known only when they arrive, so they decide how many
  * the next group has. */
-static int take_group(struct walker *walker)
+static int take_group(struct scanner *scanner)
 {
-    uint32_t count = walker->group < walker->key_count ? walker->group : walker->key_count;
+    uint32_t count = scanner->group < scanner->key_count ? scanner->group : scanner->key_count;
 
-    int code = store_open(walker->store);
+    int code = resp_client_open(scanner->client);
     if (code != 0)
         return code;
-    walker->group_bytes = 0;
+    scanner->group_bytes = 0;
     for (size_t at = 0, i = 0; i < count; i++) {
-        const struct store_word key = words_next(buffer_front(&walker->keys), &at);
-        store_ask(walker->store, 2, (struct store_word[]){ STORE_TEXT("RAFTKV.GETV"), key });
+        const struct resp_word key = word_list_next(buffer_front(&scanner->keys), &at);
+        resp_client_request(scanner->client, 2,
+                            (struct resp_word[]){ RESP_WORD("RAFTKV.GETV"), key });
     }
     for (uint32_t i = 0; i < count && code == 0; i++)
-        code = take_value(walker);
-    if (walker->group_bytes > GROUP_BYTES && walker->group > 1)
-        walker->group /= 2;
-    else if (walker->group_bytes < GROUP_BYTES / 2 && count == walker->group)
-        walker->group *= 2;
+        code = take_value(scanner);
+    if (scanner->group_bytes > GROUP_BYTES && scanner->group > 1)
+        scanner->group /= 2;
+    else if (scanner->group_bytes < GROUP_BYTES / 2 && count == scanner->group)
+        scanner->group *= 2;
     return code;
 }
 
 /* -- Reading collections ----------------------------------------------------------------------- */
 
-static void visit_elements(struct walker *walker, struct walk_item *item,
+static void visit_elements(struct scanner *scanner, struct scan_item *item,
                            const struct buffer *elements)
 {
-    for (size_t at = 0; at < elements->size; item->is_first = false, item->place++) {
-        const struct store_word name = words_next(buffer_front(elements), &at);
+    for (size_t at = 0; at < elements->size; item->is_first = false, item->index++) {
+        const struct resp_word name = word_list_next(buffer_front(elements), &at);
         item->name = name.bytes;
         item->name_size = name.size;
-        if (item->type == WALK_HASH || item->type == WALK_SORTED_SET) {
-            const struct store_word value = words_next(buffer_front(elements), &at);
+        if (item->type == SCAN_HASH || item->type == SCAN_ZSET) {
+            const struct resp_word value = word_list_next(buffer_front(elements), &at);
             item->value = value.bytes;
             item->value_size = value.size;
         }
-        visit(walker, item);
+        visit(scanner, item);
     }
 }
 
-static void visit_commands(struct walker *walker, struct walk_item *item,
+static void visit_commands(struct scanner *scanner, struct scan_item *item,
                            const struct buffer *commands)
 {
     for (size_t next = 0; next < commands->size; item->is_first = false) {
-        const struct store_word command = words_next(buffer_front(commands), &next);
+        const struct resp_word command = word_list_next(buffer_front(commands), &next);
         size_t at = 0;
-        const struct store_word name = words_next(command.bytes, &at);
+        const struct resp_word name = word_list_next(command.bytes, &at);
         item->name = name.bytes;
         item->name_size = name.size;
-        item->idle = words_next(command.bytes, &at);
+        item->idle = word_list_next(command.bytes, &at);
         item->value = (const uint8_t *)command.bytes + at;
         item->value_size = command.size - at;
-        visit(walker, item);
+        visit(scanner, item);
     }
 }
 
-static void visit_collection(struct walker *walker, const struct store_word *key)
+static void visit_collection(struct scanner *scanner, const struct resp_word *key)
 {
-    const struct collection *collection = &walker->collection;
-    struct walk_item item = { .key = key->bytes,
+    const struct collection *collection = &scanner->collection;
+    struct scan_item item = { .key = key->bytes,
                               .key_size = key->size,
                               .type = collection->type,
                               .ttl_ms = collection->ttl_ms,
                               .is_first = true };
 
-    if (collection->is_mixed && walker->walk->on_mixed != NULL)
-        walker->walk->on_mixed(walker->walk->context, key);
-    if (collection->type == WALK_STRING) {
-        words_add(&walker->keys, key->bytes, key->size);
-        walker->key_count++;
-    } else if (collection->type == WALK_STREAM) {
-        visit_commands(walker, &item, &collection->words);
+    if (collection->is_mixed && scanner->scan->on_mixed != NULL)
+        scanner->scan->on_mixed(scanner->scan->context, key);
+    if (collection->type == SCAN_STRING) {
+        word_list_add(&scanner->keys, key->bytes, key->size);
+        scanner->key_count++;
+    } else if (collection->type == SCAN_STREAM) {
+        visit_commands(scanner, &item, &collection->words);
     } else {
-        visit_elements(walker, &item, &collection->words);
+        visit_elements(scanner, &item, &collection->words);
     }
 }
 
 /* Tries to read the first collection. Once it is read, visits and drops it. So each is visited once,
  * even if the node goes away. */
-static int take_collection(struct walker *walker)
+static int take_collection(struct scanner *scanner)
 {
-    struct collection *collection = &walker->collection;
+    struct collection *collection = &scanner->collection;
     const size_t size_before = collection->size_max;
     size_t key_size = 0;
-    const struct store_word key = words_next(buffer_front(&walker->collections), &key_size);
-    struct store_answer error;
+    const struct resp_word key = word_list_next(buffer_front(&scanner->collections), &key_size);
+    struct resp_reply error;
 
-    int code = store_open(walker->store);
+    int code = resp_client_open(scanner->client);
     if (code != 0)
         return code;
-    const bool is_tried = collection_try(collection, walker->store, &key, &error);
+    const bool is_tried = collection_try(collection, scanner->client, &key, &error);
     if (is_tried || collection->size_max > size_before)
-        walker->moved_ns = os_now_ns(walker->cli->os);
+        scanner->moved_ns = os_now_ns(scanner->cli->os);
     if (!is_tried)
-        return try_again(walker, error.type == STORE_ERROR ? &error : NULL);
+        return try_again(scanner, error.type == RESP_REPLY_ERROR ? &error : NULL);
     if (collection->is_read) {
-        visit_collection(walker, &key);
-        buffer_take(&walker->collections, key_size);
+        visit_collection(scanner, &key);
+        buffer_take(&scanner->collections, key_size);
         collection_release(collection);
     }
     return 0;
 }
 
 /* A key may become a string after it was found to be a collection. */
-static int take_values(struct walker *walker)
+static int take_values(struct scanner *scanner)
 {
     int code = 0;
 
-    while (walker->key_count + walker->collections.size > 0 && code == 0)
-        code = walker->key_count > 0 ? take_group(walker) : take_collection(walker);
+    while (scanner->key_count + scanner->collections.size > 0 && code == 0)
+        code = scanner->key_count > 0 ? take_group(scanner) : take_collection(scanner);
     return code;
 }
 
-static void visit_keys(struct walker *walker)
+static void visit_keys(struct scanner *scanner)
 {
-    while (walker->key_count > 0) {
+    while (scanner->key_count > 0) {
         size_t size = 0;
-        const struct store_word key = words_next(buffer_front(&walker->keys), &size);
-        visit(walker,
-              &(struct walk_item){ .key = key.bytes, .key_size = key.size, .is_first = true });
-        drop_key(walker, size);
+        const struct resp_word key = word_list_next(buffer_front(&scanner->keys), &size);
+        visit(scanner,
+              &(struct scan_item){ .key = key.bytes, .key_size = key.size, .is_first = true });
+        drop_key(scanner, size);
     }
 }
 
 /* -- The walk ---------------------------------------------------------------------------------- */
 
 /* The number of keys; 0 if the node does not tell. */
-static uint64_t count_keys(struct store *store)
+static uint64_t count_keys(struct resp_client *client)
 {
-    struct store_answer answer;
+    struct resp_reply reply;
 
-    store_ask(store, 1, (struct store_word[]){ STORE_TEXT("DBSIZE") });
-    return store_answer(store, &answer) && answer.type == STORE_NUMBER ? (uint64_t)answer.number
-                                                                       : 0;
+    resp_client_request(client, 1, (struct resp_word[]){ RESP_WORD("DBSIZE") });
+    return resp_client_read(client, &reply) && reply.type == RESP_REPLY_INTEGER
+               ? (uint64_t)reply.number
+               : 0;
 }
 
-/* Does one step of the walk. Keys that remain from an interrupted step come first. */
-static int go_on(struct walker *walker)
+/* Does one step of the scan. Keys that remain from an interrupted step come first. */
+static int go_on(struct scanner *scanner)
 {
-    int code = store_open(walker->store);
+    int code = resp_client_open(scanner->client);
     if (code != 0)
         return code;
-    uint64_t began_ns = os_now_ns(walker->cli->os);
-    walker->visits_ns = 0;
-    if (walker->key_count == 0 && walker->collections.size == 0)
-        code = take_keys(walker);
-    if (code == 0 && walker->walk->wants_values)
-        code = take_values(walker);
+    uint64_t began_ns = os_now_ns(scanner->cli->os);
+    scanner->visits_ns = 0;
+    if (scanner->key_count == 0 && scanner->collections.size == 0)
+        code = take_keys(scanner);
+    if (code == 0 && scanner->scan->wants_values)
+        code = take_values(scanner);
     else if (code == 0)
-        visit_keys(walker);
+        visit_keys(scanner);
     if (code == 0) {
-        memcpy(walker->cursor, walker->next_cursor, sizeof walker->cursor);
-        walker->moved_ns = os_now_ns(walker->cli->os);
+        memcpy(scanner->cursor, scanner->next_cursor, sizeof scanner->cursor);
+        scanner->moved_ns = os_now_ns(scanner->cli->os);
     }
-    if (walker->walk->is_polite && (code != 0 || strcmp(walker->cursor, "0") != 0))
-        pace_rest(&walker->pace, os_now_ns(walker->cli->os) - began_ns - walker->visits_ns);
+    if (scanner->scan->is_polite && (code != 0 || strcmp(scanner->cursor, "0") != 0))
+        pace_rest(&scanner->pace, os_now_ns(scanner->cli->os) - began_ns - scanner->visits_ns);
     return code;
 }
 
-static bool has_more(const struct walker *walker, int code)
+static bool has_more(const struct scanner *scanner, int code)
 {
-    if (walker->walk->file != NULL && ferror(walker->walk->file) != 0)
+    if (scanner->scan->file != NULL && ferror(scanner->scan->file) != 0)
         return false;
-    return code == STEP_AGAIN || (code == 0 && strcmp(walker->cursor, "0") != 0);
+    return code == STEP_AGAIN || (code == 0 && strcmp(scanner->cursor, "0") != 0);
 }
 
-int walk(struct cli *cli, const struct walk *walk)
+int scan_keys(struct cli *cli, const struct scan *scan)
 {
-    struct walker walker = { .cli = cli,
-                             .store = store_of(cli),
-                             .walk = walk,
-                             .cursor = "0",
-                             .collection = { .page = COLLECTION_PAGE },
-                             .group = GROUP_BEGIN,
-                             .moved_ns = os_now_ns(cli->os) };
+    struct scanner scanner = { .cli = cli,
+                               .client = resp_client_of(cli),
+                               .scan = scan,
+                               .cursor = "0",
+                               .collection = { .page = COLLECTION_PAGE },
+                               .group = GROUP_BEGIN,
+                               .moved_ns = os_now_ns(cli->os) };
     struct progress progress;
 
-    int code = store_open(walker.store);
+    int code = resp_client_open(scanner.client);
     if (code != 0)
         return code;
-    walker.all = walk->progress != NULL ? count_keys(walker.store) : 0;
-    progress_begin(&progress, cli->os, walk->progress);
+    scanner.all = scan->progress != NULL ? count_keys(scanner.client) : 0;
+    progress_begin(&progress, cli->os, scan->progress);
     do {
-        code = go_on(&walker);
-        if (walk->progress != NULL)
-            progress_note(&progress, walker.done, walker.all);
-    } while (has_more(&walker, code));
+        code = go_on(&scanner);
+        if (scan->progress != NULL)
+            progress_note(&progress, scanner.done, scanner.all);
+    } while (has_more(&scanner, code));
     progress_end(&progress);
-    buffer_release(&walker.keys);
-    buffer_release(&walker.collections);
-    collection_release(&walker.collection);
+    buffer_release(&scanner.keys);
+    buffer_release(&scanner.collections);
+    collection_release(&scanner.collection);
     return code == STEP_AGAIN ? 0 : code;
 }

@@ -21,12 +21,12 @@
 
 struct watch {
     struct cli *cli;
-    struct store *store;
+    struct resp_client *client;
     char after[WORD_SIZE_MAX]; /* the last change that was printed or passed over */
     const char *database;
-    struct store_word pattern; /* no bytes: all keys */
-    int gone;                  /* nodes in a row that no longer have the next change */
-    uint64_t heard_ns;         /* when a node has last answered */
+    struct resp_word pattern; /* no bytes: all keys */
+    int gone;                 /* nodes in a row that no longer have the next change */
+    uint64_t heard_ns;        /* when a node has last answered */
 };
 
 /* Its parts, by the names that the stream has for them. */
@@ -38,37 +38,37 @@ struct change {
 
 #define WATCH_AGAIN (-1) /* not an exit code: ask again */
 
-static void keep_word(char word[WORD_SIZE_MAX], const struct store_answer *answer)
+static void keep_word(char word[WORD_SIZE_MAX], const struct resp_reply *reply)
 {
-    (void)snprintf(word, WORD_SIZE_MAX, "%.*s", (int)answer->size, (const char *)answer->bytes);
+    (void)snprintf(word, WORD_SIZE_MAX, "%.*s", (int)reply->size, (const char *)reply->bytes);
 }
 
-static bool is_word(const struct store_answer *answer, const char *word)
+static bool is_word(const struct resp_reply *reply, const char *word)
 {
-    return answer->type == STORE_BYTES && answer->size == strlen(word) &&
-           memcmp(answer->bytes, word, answer->size) == 0;
+    return reply->type == RESP_REPLY_BULK && reply->size == strlen(word) &&
+           memcmp(reply->bytes, word, reply->size) == 0;
 }
 
 /* After a temporary error or a lost connection, leaves the node and returns WATCH_AGAIN, until the
  * patience is over. `error` may be NULL. */
-static int try_again(struct watch *watch, const struct store_answer *error)
+static int try_again(struct watch *watch, const struct resp_reply *error)
 {
     const struct cli *cli = watch->cli;
     const bool is_over = os_now_ns(cli->os) - watch->heard_ns > PATIENCE * cli->timeout_ns;
     const bool is_gone = error != NULL && error->size > 5 && memcmp(error->bytes, "GONE ", 5) == 0;
     char reason[CONNECTION_REASON_MAX];
 
-    if (is_gone && ++watch->gone < cli->places.count) {
-        store_leave(watch->store); /* another node may have more */
+    if (is_gone && ++watch->gone < cli->addresses.count) {
+        resp_client_close(watch->client); /* another node may have more */
         return WATCH_AGAIN;
     }
-    if (error != NULL && (is_over || !store_may_pass(error)))
-        return store_refused(watch->store, error);
+    if (error != NULL && (is_over || !resp_error_is_transient(error)))
+        return resp_client_print_error(watch->client, error);
     if (is_over)
         return cli_say(CLI_NOT_DONE, "no answer: %s",
-                       connection_reason(&watch->store->connection, reason, sizeof reason));
+                       connection_reason(&watch->client->connection, reason, sizeof reason));
     pace_retry();
-    store_leave(watch->store);
+    resp_client_close(watch->client);
     return WATCH_AGAIN;
 }
 
@@ -77,39 +77,39 @@ static int try_again(struct watch *watch, const struct store_answer *error)
 /* Finds the last change: what comes from now on is after it. */
 static int find_last(struct watch *watch)
 {
-    struct store_answer answer;
+    struct resp_reply reply;
     bool is_next = false;
 
-    store_ask(
-        watch->store, 3,
-        (struct store_word[]){ STORE_TEXT("XINFO"), STORE_TEXT("STREAM"), STORE_TEXT(KV_CHANGES) });
-    if (!store_answer(watch->store, &answer))
+    resp_client_request(
+        watch->client, 3,
+        (struct resp_word[]){ RESP_WORD("XINFO"), RESP_WORD("STREAM"), RESP_WORD(KV_CHANGES) });
+    if (!resp_client_read(watch->client, &reply))
         return try_again(watch, NULL);
-    if (answer.type != STORE_ARRAY)
-        return try_again(watch, &answer);
-    for (int64_t left = answer.number; left > 0; left--) {
-        if (!store_answer(watch->store, &answer))
+    if (reply.type != RESP_REPLY_ARRAY)
+        return try_again(watch, &reply);
+    for (int64_t left = reply.number; left > 0; left--) {
+        if (!resp_client_read(watch->client, &reply))
             return try_again(watch, NULL);
-        left += answer.type == STORE_ARRAY ? answer.number : 0;
+        left += reply.type == RESP_REPLY_ARRAY ? reply.number : 0;
         if (is_next)
-            keep_word(watch->after, &answer);
-        is_next = is_word(&answer, "last-generated-id");
+            keep_word(watch->after, &reply);
+        is_next = is_word(&reply, "last-generated-id");
     }
     return 0;
 }
 
 static bool take_change(struct watch *watch, struct change *change)
 {
-    struct store_answer head[3], pair[2]; /* array, id, array; name and value */
+    struct resp_reply head[3], pair[2]; /* array, id, array; name and value */
 
     buffer_take(&change->key, change->key.size);
     change->has_key = false;
     change->version[0] = '\0';
-    if (!store_answers(watch->store, 3, head))
+    if (!resp_client_read_many(watch->client, 3, head))
         return false;
     keep_word(change->id, &head[1]);
     for (int64_t left = head[2].number; left > 0; left -= 2) {
-        if (!store_answers(watch->store, 2, pair))
+        if (!resp_client_read_many(watch->client, 2, pair))
             return false;
         if (is_word(&pair[0], "event"))
             keep_word(change->event, &pair[1]);
@@ -151,29 +151,29 @@ static void print_change(const struct watch *watch, const struct change *change)
  * is noticed. */
 static int take_changes(struct watch *watch, struct change *change)
 {
-    struct store_answer answer, head[3]; /* array, name, array */
+    struct resp_reply reply, head[3]; /* array, name, array */
     char wait_ms[24];
 
     (void)snprintf(wait_ms, sizeof wait_ms, "%" PRIu64,
                    1 + watch->cli->timeout_ns / (2 * (uint64_t)NS_PER_MS));
-    store_ask(watch->store, 8,
-              (struct store_word[]){ STORE_TEXT("XREAD"),
-                                     STORE_TEXT("COUNT"),
-                                     STORE_TEXT(CHANGES_AT_ONCE),
-                                     STORE_TEXT("BLOCK"),
-                                     { wait_ms, strlen(wait_ms) },
-                                     STORE_TEXT("STREAMS"),
-                                     STORE_TEXT(KV_CHANGES),
-                                     { watch->after, strlen(watch->after) } });
-    if (!store_answer(watch->store, &answer))
+    resp_client_request(watch->client, 8,
+                        (struct resp_word[]){ RESP_WORD("XREAD"),
+                                              RESP_WORD("COUNT"),
+                                              RESP_WORD(CHANGES_AT_ONCE),
+                                              RESP_WORD("BLOCK"),
+                                              { wait_ms, strlen(wait_ms) },
+                                              RESP_WORD("STREAMS"),
+                                              RESP_WORD(KV_CHANGES),
+                                              { watch->after, strlen(watch->after) } });
+    if (!resp_client_read(watch->client, &reply))
         return try_again(watch, NULL);
-    if (answer.type == STORE_ERROR)
-        return try_again(watch, &answer);
+    if (reply.type == RESP_REPLY_ERROR)
+        return try_again(watch, &reply);
     watch->gone = 0;
     watch->heard_ns = os_now_ns(watch->cli->os);
-    if (answer.type == STORE_NOTHING)
+    if (reply.type == RESP_REPLY_NULL)
         return WATCH_AGAIN;
-    if (!store_answers(watch->store, 3, head))
+    if (!resp_client_read_many(watch->client, 3, head))
         return try_again(watch, NULL);
     for (int64_t left = head[2].number; left > 0; left--) {
         if (!take_change(watch, change))
@@ -222,17 +222,17 @@ static int begin(struct watch *watch)
 
 int run_watch(struct cli *cli)
 {
-    struct watch watch = { .cli = cli, .store = store_of(cli) };
+    struct watch watch = { .cli = cli, .client = resp_client_of(cli) };
     struct change change = { .has_key = false };
 
     int code = begin(&watch);
     if (code == 0)
-        code = store_open(watch.store);
+        code = resp_client_open(watch.client);
     watch.heard_ns = os_now_ns(cli->os);
     if (code == 0)
         code = WATCH_AGAIN;
     while (code == WATCH_AGAIN) {
-        code = store_open_until(watch.store, watch.heard_ns + PATIENCE * cli->timeout_ns);
+        code = resp_client_open_until(watch.client, watch.heard_ns + PATIENCE * cli->timeout_ns);
         if (code == 0 && watch.after[0] == '\0')
             code = find_last(&watch);
         if (code == 0)

@@ -7,56 +7,56 @@
 #define ITEM_SHOWN_MAX 80
 #define ENCRYPTED "tls://"
 
-static int add(const char *text, size_t size, struct places *places, struct error *error)
+static int add(const char *text, size_t size, struct addresses *addresses, struct error *error)
 {
-    char item[PLACE_TEXT_MAX];
-    struct place *place = &places->items[places->count];
+    char item[ADDRESS_TEXT_MAX];
+    struct address *address = &addresses->items[addresses->count];
 
-    if (places->count == PLACES_MAX)
-        return error_set(error, -EINVAL, "more than %d addresses", PLACES_MAX);
+    if (addresses->count == ADDRESSES_MAX)
+        return error_set(error, -EINVAL, "more than %d addresses", ADDRESSES_MAX);
     (void)snprintf(item, sizeof item, "%.*s", (int)size, text);
-    if (size >= sizeof item || !config_parse_address(item, place->host, &place->port))
+    if (size >= sizeof item || !config_parse_address(item, address->host, &address->port))
         return error_set(error, -EINVAL,
                          "'%.*s' is not HOST:PORT, or [ADDRESS]:PORT for IPv6, with the "
                          "ClientPort of a node",
                          size < ITEM_SHOWN_MAX ? (int)size : ITEM_SHOWN_MAX, text);
-    places->count++;
+    addresses->count++;
     return 0;
 }
 
-int places_parse(const char *text, struct places *places, struct error *error)
+int addresses_parse(const char *text, struct addresses *addresses, struct error *error)
 {
     int code = 0;
 
-    places->count = 0;
-    places->are_encrypted = false;
+    addresses->count = 0;
+    addresses->are_encrypted = false;
     for (const char *at = text; code == 0 && at != NULL;) {
         if (strncmp(at, ENCRYPTED, sizeof ENCRYPTED - 1) == 0) { /* once, or before each */
-            places->are_encrypted = true;
+            addresses->are_encrypted = true;
             at += sizeof ENCRYPTED - 1;
         }
         size_t size = strcspn(at, ",");
-        code = add(at, size, places, error);
+        code = add(at, size, addresses, error);
         at = at[size] == ',' ? at + size + 1 : NULL;
     }
     return code;
 }
 
-void places_of_config(const struct config *config, struct places *places)
+void addresses_of_config(const struct config *config, struct addresses *addresses)
 {
-    places->are_encrypted = false;
-    places->count = config->server_count;
+    addresses->are_encrypted = false;
+    addresses->count = config->server_count;
     for (int i = 0; i < config->server_count; i++) {
-        memcpy(places->items[i].host, config->servers[i].host, OS_HOST_MAX);
-        places->items[i].port = config->servers[i].client_port;
+        memcpy(addresses->items[i].host, config->servers[i].host, OS_HOST_MAX);
+        addresses->items[i].port = config->servers[i].client_port;
     }
 }
 
-const char *place_text(const struct place *place, char text[static PLACE_TEXT_MAX])
+const char *address_text(const struct address *address, char text[static ADDRESS_TEXT_MAX])
 {
-    bool needs_brackets = strchr(place->host, ':') != NULL;
+    bool needs_brackets = strchr(address->host, ':') != NULL;
 
-    (void)snprintf(text, PLACE_TEXT_MAX, "%s%s%s:%u", needs_brackets ? "[" : "", place->host,
-                   needs_brackets ? "]" : "", (unsigned)place->port);
+    (void)snprintf(text, ADDRESS_TEXT_MAX, "%s%s%s:%u", needs_brackets ? "[" : "", address->host,
+                   needs_brackets ? "]" : "", (unsigned)address->port);
     return text;
 }

@@ -7,27 +7,27 @@
 #include "server/base/error.h"
 #include "server/config/config.h"
 
-#define PLACES_MAX 32 /* twice as many as a cluster has members */
+#define ADDRESSES_MAX 32 /* twice as many as a cluster has members */
 
-#define PLACES_LOCAL_CONFIG "./server.json"
+#define ADDRESSES_LOCAL_CONFIG "./server.json"
 
-struct place {
+struct address {
     char host[OS_HOST_MAX]; /* a name or a numeric address, IPv6 without brackets */
     uint16_t port;
 };
 
-struct places {
+struct addresses {
     bool are_encrypted; /* the list says that the nodes speak TLS */
     int count;
-    struct place items[PLACES_MAX];
+    struct address items[ADDRESSES_MAX];
 };
 
 /* Reads a list such as "a:9000,b:9000,[::1]:9000", or "tls://a:9000,b:9000". Returns 0, or -EINVAL
  * with the reason. */
-int places_parse(const char *text, struct places *places, struct error *error);
+int addresses_parse(const char *text, struct addresses *addresses, struct error *error);
 /* Lists the servers of server.json. */
-void places_of_config(const struct config *config, struct places *places);
+void addresses_of_config(const struct config *config, struct addresses *addresses);
 
-#define PLACE_TEXT_MAX (OS_HOST_MAX + 9)
+#define ADDRESS_TEXT_MAX (OS_HOST_MAX + 9)
 /* Writes HOST:PORT, or [ADDRESS]:PORT for IPv6. Returns `text`. */
-const char *place_text(const struct place *place, char text[static PLACE_TEXT_MAX]);
+const char *address_text(const struct address *address, char text[static ADDRESS_TEXT_MAX]);

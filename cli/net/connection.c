@@ -78,19 +78,20 @@ static void take_addresses(struct connection *connection, const struct os_lookup
 static void look_up(struct connection *connection)
 {
     struct network *network = connection->network;
-    const struct place *place = &connection->place;
+    const struct address *address = &connection->address;
 
     if (network->lookup_fd < 0)
         network->lookup_fd = os_lookup_open(network->os);
     connection->ticket = ++network->ticket;
-    int code = network->lookup_fd < 0 ? network->lookup_fd
-                                      : os_lookup_start(network->os, network->lookup_fd,
-                                                        place->host, place->port, network->ticket);
+    int code = network->lookup_fd < 0
+                   ? network->lookup_fd
+                   : os_lookup_start(network->os, network->lookup_fd, address->host, address->port,
+                                     network->ticket);
     if (code == 0)
         return;
     /* without the helper process, look the name up here, even if that blocks */
     struct os_lookup lookup;
-    lookup.count = os_resolve(network->os, place->host, place->port, lookup.addresses);
+    lookup.count = os_resolve(network->os, address->host, address->port, lookup.addresses);
     take_addresses(connection, &lookup);
 }
 
@@ -120,10 +121,11 @@ static bool take_lookups(struct connection *const *connections, int count)
 }
 
 void connection_start(struct connection *connection, struct network *network,
-                      const struct place *place)
+                      const struct address *address)
 {
-    *connection = (struct connection){ .network = network, .place = *place, .fd = -1 };
-    if (os_address_parse(network->os, place->host, place->port, &connection->addresses[0]) == 0) {
+    *connection = (struct connection){ .network = network, .address = *address, .fd = -1 };
+    if (os_address_parse(network->os, address->host, address->port, &connection->addresses[0]) ==
+        0) {
         connection->address_count = 1;
         try_next_address(connection, -ENOENT);
     } else {
@@ -224,7 +226,7 @@ static void greet(struct connection *connection)
             tls_new(connection->network->tls, connection->fd, TLS_DIALS, &nothing, NULL, 0);
         if (connection->tls == NULL)
             abort();
-        int code = tls_expect(connection->tls, connection->place.host);
+        int code = tls_expect(connection->tls, connection->address.host);
         if (code < 0)
             end(connection, code);
         else
@@ -367,20 +369,20 @@ size_t connection_need_line(struct connection *connection, size_t offset, uint64
 /* -- Reasons ----------------------------------------------------------------------------------- */
 
 /* Why the certificate of a node is not accepted, or ours by the node. */
-static void explain_certificate(const struct connection *connection, const char *place,
+static void explain_certificate(const struct connection *connection, const char *address,
                                 struct connection_fault *fault)
 {
     static const char for_others[] = "its certificate is for ";
-    const char *reason = tls_reason(connection->tls), *host = connection->place.host;
+    const char *reason = tls_reason(connection->tls), *host = connection->address.host;
 
     if (reason == NULL)
         reason = strerror(-connection->code);
     if (strncmp(reason, for_others, sizeof for_others - 1) == 0) {
-        (void)snprintf(fault->what, sizeof fault->what, "%s: %s, not %s", place, reason, host);
+        (void)snprintf(fault->what, sizeof fault->what, "%s: %s, not %s", address, reason, host);
         (void)snprintf(fault->remedy, sizeof fault->remedy, "raftkv secure renew --name %s", host);
         return;
     }
-    (void)snprintf(fault->what, sizeof fault->what, "%s: %s", place, reason);
+    (void)snprintf(fault->what, sizeof fault->what, "%s: %s", address, reason);
     (void)snprintf(fault->remedy, sizeof fault->remedy, "%s",
                    strstr(reason, "expired") != NULL ? "raftkv secure renew"
                    : strstr(reason, "not valid before") != NULL
@@ -401,12 +403,12 @@ static bool is_refused_in_plain(const struct connection *connection)
 
 bool connection_find_fault(const struct connection *connection, struct connection_fault *fault)
 {
-    char place[PLACE_TEXT_MAX];
+    char address[ADDRESS_TEXT_MAX];
 
-    (void)place_text(&connection->place, place);
+    (void)address_text(&connection->address, address);
     fault->is_about_certificate = false;
     if (is_refused_in_plain(connection)) {
-        (void)snprintf(fault->what, sizeof fault->what, "%s needs TLS", place);
+        (void)snprintf(fault->what, sizeof fault->what, "%s needs TLS", address);
         (void)snprintf(fault->remedy, sizeof fault->remedy,
                        "give --ca FILE, with the ca.crt of the cluster");
         return true;
@@ -415,11 +417,11 @@ bool connection_find_fault(const struct connection *connection, struct connectio
         tls_is_open(connection->tls))
         return false;
     if (!speaks_plain(connection, connection->code)) {
-        explain_certificate(connection, place, fault);
+        explain_certificate(connection, address, fault);
         fault->is_about_certificate = connection->code == -EKEYREJECTED;
         return true;
     }
-    (void)snprintf(fault->what, sizeof fault->what, "%s does not speak TLS yet", place);
+    (void)snprintf(fault->what, sizeof fault->what, "%s does not speak TLS yet", address);
     (void)snprintf(fault->remedy, sizeof fault->remedy,
                    "add a CertificateFile to its server.json, and let it read that");
     return true;
@@ -427,26 +429,26 @@ bool connection_find_fault(const struct connection *connection, struct connectio
 
 const char *connection_reason(const struct connection *connection, char *text, size_t size)
 {
-    char place[PLACE_TEXT_MAX];
-    const char *host = connection->place.host;
+    char address[ADDRESS_TEXT_MAX];
+    const char *host = connection->address.host;
     struct connection_fault fault;
 
-    (void)place_text(&connection->place, place);
+    (void)address_text(&connection->address, address);
     if (connection_find_fault(connection, &fault))
         (void)snprintf(text, size, "%s: %s", fault.what, fault.remedy);
     else if (connection->state == CONNECTION_LOOKING_UP || connection->code == -EAGAIN)
         (void)snprintf(text, size, "no name server knows the address of '%s' now", host);
     else if (connection->state == CONNECTION_STARTED)
-        (void)snprintf(text, size, "%s does not answer", place);
+        (void)snprintf(text, size, "%s does not answer", address);
     else if (connection->state == CONNECTION_UP)
-        (void)snprintf(text, size, "%s accepts connections, but does not answer", place);
+        (void)snprintf(text, size, "%s accepts connections, but does not answer", address);
     else if (connection->code == -ENOENT)
         (void)snprintf(text, size, "there is no host '%s'", host);
     else if (connection->code == -ECONNREFUSED)
-        (void)snprintf(text, size, "nothing listens at %s", place);
+        (void)snprintf(text, size, "nothing listens at %s", address);
     else if (connection->code == 0)
-        (void)snprintf(text, size, "%s has closed the connection", place);
+        (void)snprintf(text, size, "%s has closed the connection", address);
     else
-        (void)snprintf(text, size, "%s: %s", place, strerror(-connection->code));
+        (void)snprintf(text, size, "%s: %s", address, strerror(-connection->code));
     return text;
 }

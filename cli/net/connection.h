@@ -1,7 +1,7 @@
 /* Connections to one or many nodes, with a deadline for every wait.
  *
  *     struct connection connection;
- *     connection_start(&connection, &network, &place);
+ *     connection_start(&connection, &network, &address);
  *     connection_send(&connection, "status\r\n", 8);
  *     while (connection.in.size < wanted && connection_wait(&connection, deadline_ns))
  *         ;
@@ -11,7 +11,7 @@
  * connections.
  *
  * If the network has a TLS context, connections are encrypted, and nodes must have a certificate
- * for the host of their place. */
+ * for the host of their address. */
 #pragma once
 
 #include <stdbool.h>
@@ -40,7 +40,7 @@ enum connection_state {
 
 struct connection {
     struct network *network;
-    struct place place;
+    struct address address;
     enum connection_state state;
     int code;    /* once ENDED: -errno, or 0 if the node closed the connection */
     bool was_up; /* the connection was accepted at some time */
@@ -61,7 +61,7 @@ void network_init(struct network *network, struct os *os);
 void network_release(struct network *network);
 
 void connection_start(struct connection *connection, struct network *network,
-                      const struct place *place);
+                      const struct address *address);
 /* Copies the bytes. */
 void connection_send(struct connection *connection, const void *bytes, size_t size);
 void connection_close(struct connection *connection); /* accepts a connection that is all zero */
@@ -77,7 +77,7 @@ bool connection_need(struct connection *connection, size_t size, uint64_t deadli
  * end; 0: no line will come, or not in time. */
 size_t connection_need_line(struct connection *connection, size_t offset, uint64_t deadline_ns);
 
-#define CONNECTION_FAULT_MAX (PLACE_TEXT_MAX + OS_HOST_MAX + TLS_NAMES_MAX + 50)
+#define CONNECTION_FAULT_MAX (ADDRESS_TEXT_MAX + OS_HOST_MAX + TLS_NAMES_MAX + 50)
 struct connection_fault {
     char what[CONNECTION_FAULT_MAX]; /* "db0:9000 does not speak TLS yet" */
     char remedy[OS_HOST_MAX + 100];  /* what to do */

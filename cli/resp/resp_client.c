@@ -14,30 +14,30 @@
 #define GREETING_NS (1000ull * NS_PER_MS)
 #define BYTES_MAX (64 << 20) /* the largest value that a node can store */
 
-struct store *store_of(struct cli *cli)
+struct resp_client *resp_client_of(struct cli *cli)
 {
-    if (cli->store == NULL) {
-        cli->store = calloc(1, sizeof *cli->store);
-        if (cli->store == NULL)
+    if (cli->client == NULL) {
+        cli->client = calloc(1, sizeof *cli->client);
+        if (cli->client == NULL)
             abort();
-        cli->store->cli = cli;
+        cli->client->cli = cli;
     }
-    return cli->store;
+    return cli->client;
 }
 
-void store_free(struct store *store)
+void resp_client_free(struct resp_client *client)
 {
-    if (store != NULL)
-        connection_close(&store->connection);
-    free(store);
+    if (client != NULL)
+        connection_close(&client->connection);
+    free(client);
 }
 
-int cli_read_word(struct cli *cli, int i, struct store_word *word)
+int cli_read_word(struct cli *cli, int i, struct resp_word *word)
 {
     char *text = cli->arguments.words[i];
     struct error error;
 
-    *word = (struct store_word){ text, strlen(text) };
+    *word = (struct resp_word){ text, strlen(text) };
     if (cli_value(cli, OPTION_RAW) != NULL)
         return 0;
     if (escape_read(text, (uint8_t *)text, &word->size, &error) < 0)
@@ -54,7 +54,7 @@ static void put(struct buffer *buffer, const void *bytes, size_t size)
     buffer_add(buffer, bytes, size);
 }
 
-void store_put(struct buffer *buffer, int count, const struct store_word *words)
+void resp_encode_request(struct buffer *buffer, int count, const struct resp_word *words)
 {
     char head[32];
 
@@ -66,75 +66,76 @@ void store_put(struct buffer *buffer, int count, const struct store_word *words)
     }
 }
 
-void store_ask(struct store *store, int count, const struct store_word *words)
+void resp_client_request(struct resp_client *client, int count, const struct resp_word *words)
 {
-    store_put(&store->connection.out, count, words);
+    resp_encode_request(&client->connection.out, count, words);
 }
 
-void store_send(struct store *store, const struct buffer *requests)
+void resp_client_send(struct resp_client *client, const struct buffer *requests)
 {
-    connection_send(&store->connection, buffer_front(requests), requests->size);
+    connection_send(&client->connection, buffer_front(requests), requests->size);
 }
 
 /* -- Answers ----------------------------------------------------------------------------------- */
 
-/* Parses a line of an answer. Its first letter is the type. */
-static bool read_head(const uint8_t *line, size_t size, struct store_answer *answer)
+/* Parses a line of a reply. Its first letter is the type. */
+static bool read_head(const uint8_t *line, size_t size, struct resp_reply *reply)
 {
     static const char letters[] = "+-:$*";
-    static const enum store_answer_type types[] = { STORE_WORD, STORE_ERROR, STORE_NUMBER,
-                                                    STORE_BYTES, STORE_ARRAY };
+    static const enum resp_reply_type types[] = { RESP_REPLY_STATUS, RESP_REPLY_ERROR,
+                                                  RESP_REPLY_INTEGER, RESP_REPLY_BULK,
+                                                  RESP_REPLY_ARRAY };
     const char *letter = size > 3 ? strchr(letters, line[0]) : NULL;
 
     if (letter == NULL || *letter == '\0' || line[size - 2] != '\r')
         return false;
-    *answer = (struct store_answer){ .type = types[letter - letters], .size = size - 3 };
-    if (answer->type == STORE_WORD || answer->type == STORE_ERROR)
+    *reply = (struct resp_reply){ .type = types[letter - letters], .size = size - 3 };
+    if (reply->type == RESP_REPLY_STATUS || reply->type == RESP_REPLY_ERROR)
         return true;
-    answer->number = strtoll((const char *)line + 1, NULL, 10); /* the CR ends the number */
-    if (answer->type != STORE_NUMBER && answer->number < 0)
-        answer->type = STORE_NOTHING;
-    return answer->type != STORE_BYTES || answer->number <= BYTES_MAX;
+    reply->number = strtoll((const char *)line + 1, NULL, 10); /* the CR ends the number */
+    if (reply->type != RESP_REPLY_INTEGER && reply->number < 0)
+        reply->type = RESP_REPLY_NULL;
+    return reply->type != RESP_REPLY_BULK || reply->number <= BYTES_MAX;
 }
 
-/* Reads the part of an answer that begins `at` bytes after the front, and moves `at` after it.
+/* Reads the part of a reply that begins `at` bytes after the front, and moves `at` after it.
  * Returns the offset of its bytes; 0: it has not come. */
-static size_t take_part(struct store *store, uint64_t deadline_ns, size_t *at,
-                        struct store_answer *answer)
+static size_t take_part(struct resp_client *client, uint64_t deadline_ns, size_t *at,
+                        struct resp_reply *reply)
 {
-    struct connection *connection = &store->connection;
+    struct connection *connection = &client->connection;
     size_t size = connection_need_line(connection, *at, deadline_ns);
 
-    if (size == 0 || !read_head(buffer_front(&connection->in) + *at, size, answer))
+    if (size == 0 || !read_head(buffer_front(&connection->in) + *at, size, reply))
         return 0;
     size_t bytes = *at + 1;
     *at += size;
-    if (answer->type != STORE_BYTES)
+    if (reply->type != RESP_REPLY_BULK)
         return bytes;
     bytes = *at;
-    answer->size = (size_t)answer->number;
-    *at += answer->size + 2;
+    reply->size = (size_t)reply->number;
+    *at += reply->size + 2;
     return connection_need(connection, *at, deadline_ns) ? bytes : 0;
 }
 
-#define ANSWERS_MAX 16
+#define REPLIES_MAX 16
 
-static bool take_answers(struct store *store, uint64_t deadline_ns, int count,
-                         struct store_answer *answers)
+static bool take_replies(struct resp_client *client, uint64_t deadline_ns, int count,
+                         struct resp_reply *replies)
 {
-    size_t bytes[ANSWERS_MAX], at = 0;
+    size_t bytes[REPLIES_MAX], at = 0;
 
-    assert(count <= ANSWERS_MAX);
-    buffer_take(&store->connection.in, store->answer);
-    store->answer = 0;
+    assert(count <= REPLIES_MAX);
+    buffer_take(&client->connection.in, client->reply);
+    client->reply = 0;
     for (int i = 0; i < count; i++) {
-        bytes[i] = take_part(store, deadline_ns, &at, &answers[i]);
+        bytes[i] = take_part(client, deadline_ns, &at, &replies[i]);
         if (bytes[i] == 0)
             return false;
     }
     for (int i = 0; i < count; i++) /* the buffer no longer moves */
-        answers[i].bytes = buffer_front(&store->connection.in) + bytes[i];
-    store->answer = at;
+        replies[i].bytes = buffer_front(&client->connection.in) + bytes[i];
+    client->reply = at;
     return true;
 }
 
@@ -142,38 +143,38 @@ static bool take_answers(struct store *store, uint64_t deadline_ns, int count,
 #define SENT_AT_ONCE_BYTES 16384u
 
 /* The time-out limits silence only: a large value may take longer, in either direction. */
-bool store_answers(struct store *store, int count, struct store_answer *answers)
+bool resp_client_read_many(struct resp_client *client, int count, struct resp_reply *replies)
 {
-    const struct connection *connection = &store->connection;
+    const struct connection *connection = &client->connection;
     size_t received, unsent;
 
     do {
-        received = connection->in.size - store->answer;
+        received = connection->in.size - client->reply;
         unsent = connection->out.size > SENT_AT_ONCE_BYTES ? connection->out.size : 0;
-        if (take_answers(store, cli_deadline_ns(store->cli), count, answers))
+        if (take_replies(client, cli_deadline_ns(client->cli), count, replies))
             return true;
     } while (connection->state == CONNECTION_UP &&
              (connection->in.size > received || connection->out.size < unsent));
     return false;
 }
 
-bool store_answer(struct store *store, struct store_answer *answer)
+bool resp_client_read(struct resp_client *client, struct resp_reply *reply)
 {
-    return store_answers(store, 1, answer);
+    return resp_client_read_many(client, 1, reply);
 }
 
 /* -- The connection ---------------------------------------------------------------------------- */
 
-void store_leave(struct store *store)
+void resp_client_close(struct resp_client *client)
 {
-    connection_close(&store->connection);
-    store->answer = 0;
-    store->is_open = false;
-    store->database = 0;
-    store->place = (store->place + 1) % store->cli->places.count;
+    connection_close(&client->connection);
+    client->reply = 0;
+    client->is_open = false;
+    client->database = 0;
+    client->address_index = (client->address_index + 1) % client->cli->addresses.count;
 }
 
-static bool begins_with(const struct store_answer *error, const char *code)
+static bool begins_with(const struct resp_reply *error, const char *code)
 {
     size_t size = strlen(code);
 
@@ -182,76 +183,77 @@ static bool begins_with(const struct store_answer *error, const char *code)
 
 /* Connects to the node and sends a PING. Returns whether it accepts us. `wants_password`: it
  * answers, but wants a password or another one. Any other refusal stays at the front of the input. */
-static bool greet(struct store *store, bool *wants_password)
+static bool greet(struct resp_client *client, bool *wants_password)
 {
-    struct cli *cli = store->cli;
-    struct store_answer answer;
+    struct cli *cli = client->cli;
+    struct resp_reply reply;
     uint64_t timeout_ns = cli->timeout_ns < GREETING_NS ? cli->timeout_ns : GREETING_NS;
     uint64_t deadline_ns = os_now_ns(cli->os) + timeout_ns;
     const char *password = cli->password;
-    bool answers = true;
+    bool replies = true;
 
-    connection_start(&store->connection, &cli->network, &cli->places.items[store->place]);
+    connection_start(&client->connection, &cli->network,
+                     &cli->addresses.items[client->address_index]);
     if (password[0] != '\0') {
         const char *user = cli->user;
-        const struct store_word word = { password, strlen(password) };
+        const struct resp_word word = { password, strlen(password) };
         if (user == NULL)
-            store_ask(store, 2, (struct store_word[]){ STORE_TEXT("AUTH"), word });
+            resp_client_request(client, 2, (struct resp_word[]){ RESP_WORD("AUTH"), word });
         else
-            store_ask(store, 3,
-                      (struct store_word[]){ STORE_TEXT("AUTH"), { user, strlen(user) }, word });
-        store_ask(store, 1, (struct store_word[]){ STORE_TEXT("PING") });
-        /* the answer to AUTH; that to PING tells whether the default user needs a password */
-        answers = take_answers(store, deadline_ns, 1, &answer);
-        const bool is_refused = answers && answer.type == STORE_ERROR;
-        const bool is_wrong = is_refused && begins_with(&answer, "WRONGPASS");
+            resp_client_request(
+                client, 3, (struct resp_word[]){ RESP_WORD("AUTH"), { user, strlen(user) }, word });
+        resp_client_request(client, 1, (struct resp_word[]){ RESP_WORD("PING") });
+        /* the reply to AUTH; that to PING tells whether the default user needs a password */
+        replies = take_replies(client, deadline_ns, 1, &reply);
+        const bool is_refused = replies && reply.type == RESP_REPLY_ERROR;
+        const bool is_wrong = is_refused && begins_with(&reply, "WRONGPASS");
         *wants_password = is_wrong && user != NULL;
-        if (is_refused && (user != NULL || !(is_wrong || begins_with(&answer, "ERR AUTH"))))
+        if (is_refused && (user != NULL || !(is_wrong || begins_with(&reply, "ERR AUTH"))))
             return false;
     } else {
-        store_ask(store, 1, (struct store_word[]){ STORE_TEXT("PING") });
+        resp_client_request(client, 1, (struct resp_word[]){ RESP_WORD("PING") });
     }
-    answers = answers && take_answers(store, deadline_ns, 1, &answer);
+    replies = replies && take_replies(client, deadline_ns, 1, &reply);
     /* The user may have no right to PING. */
-    bool is_denied = answers && store_is_denied(&answer);
-    *wants_password = answers && answer.type == STORE_ERROR && begins_with(&answer, "NOAUTH");
+    bool is_denied = replies && resp_error_is_noperm(&reply);
+    *wants_password = replies && reply.type == RESP_REPLY_ERROR && begins_with(&reply, "NOAUTH");
     /* Then the next request is refused too, and its caller knows whether to wait or give up. */
-    store->takes_no_writes =
-        answers && answer.type == STORE_ERROR && begins_with(&answer, "LOADING");
-    return answers && (answer.type == STORE_WORD || is_denied || store->takes_no_writes);
+    client->takes_no_writes =
+        replies && reply.type == RESP_REPLY_ERROR && begins_with(&reply, "LOADING");
+    return replies && (reply.type == RESP_REPLY_STATUS || is_denied || client->takes_no_writes);
 }
 
 /* Whether the connection is still open. The node may have closed it since the last request. */
-static bool is_still_open(struct store *store)
+static bool is_still_open(struct resp_client *client)
 {
-    if (store->is_open && store->connection.in.size == store->answer)
-        (void)connection_wait(&store->connection, 0);
-    if (store->is_open && store->connection.state == CONNECTION_ENDED)
-        store_leave(store);
-    return store->is_open;
+    if (client->is_open && client->connection.in.size == client->reply)
+        (void)connection_wait(&client->connection, 0);
+    if (client->is_open && client->connection.state == CONNECTION_ENDED)
+        resp_client_close(client);
+    return client->is_open;
 }
 
 /* Selects the database of --db. Returns 0, an exit code after printing the reason, or -1: the node
  * does not answer. */
-static int choose_database(struct store *store)
+static int choose_database(struct resp_client *client)
 {
-    const char *database = cli_value(store->cli, OPTION_DATABASE);
-    struct store_answer answer;
+    const char *database = cli_value(client->cli, OPTION_DATABASE);
+    struct resp_reply reply;
 
     if (database == NULL)
         database = "0";
-    if (strtol(database, NULL, 10) == store->database)
+    if (strtol(database, NULL, 10) == client->database)
         return 0;
-    store_ask(store, 2,
-              (struct store_word[]){ STORE_TEXT("SELECT"), { database, strlen(database) } });
-    if (!store_answer(store, &answer))
+    resp_client_request(
+        client, 2, (struct resp_word[]){ RESP_WORD("SELECT"), { database, strlen(database) } });
+    if (!resp_client_read(client, &reply))
         return -1;
-    if (answer.type != STORE_ERROR) {
-        store->database = (int)strtol(database, NULL, 10);
+    if (reply.type != RESP_REPLY_ERROR) {
+        client->database = (int)strtol(database, NULL, 10);
         return 0;
     }
-    int code = store_refused(store, &answer);
-    store_leave(store); /* the node would refuse all else on this connection */
+    int code = resp_client_print_error(client, &reply);
+    resp_client_close(client); /* the node would refuse all else on this connection */
     return code;
 }
 
@@ -259,7 +261,7 @@ static void write_reason(const struct connection *connection, char *text, size_t
 {
     const uint8_t *front = buffer_front(&connection->in);
     struct connection_fault fault;
-    char place[PLACE_TEXT_MAX];
+    char address[ADDRESS_TEXT_MAX];
     int end = 1;
 
     if (connection->in.size == 0 || connection_find_fault(connection, &fault)) {
@@ -268,99 +270,102 @@ static void write_reason(const struct connection *connection, char *text, size_t
     }
     while ((size_t)end < connection->in.size && front[end] >= ' ' && front[end] <= '~')
         end++;
-    (void)place_text(&connection->place, place);
+    (void)address_text(&connection->address, address);
     if (*front == '-')
-        (void)snprintf(text, size, "%s says: %.*s", place, end - 1, (const char *)front + 1);
+        (void)snprintf(text, size, "%s says: %.*s", address, end - 1, (const char *)front + 1);
     else
         (void)snprintf(text, size, "%s does not know Redis's protocol: is it an older raftkv?",
-                       place);
+                       address);
 }
 
 /* Tries each node once. Returns like choose_database(): -1, with the reason of the last one, if no
  * node answers, or if they want a password. `may_be_busy`: one took the connection, and was silent. */
-static int try_nodes(struct store *store, bool *wants_password, bool *may_be_busy,
+static int try_nodes(struct resp_client *client, bool *wants_password, bool *may_be_busy,
                      char reason[static CONNECTION_REASON_MAX])
 {
     int code = -1;
 
     *may_be_busy = false;
-    for (int i = 0; i < store->cli->places.count && code < 0 && !*wants_password; i++) {
-        if (store->is_open)
-            store_leave(store);
-        store->is_open = greet(store, wants_password);
-        if (store->is_open)
-            code = choose_database(store);
+    for (int i = 0; i < client->cli->addresses.count && code < 0 && !*wants_password; i++) {
+        if (client->is_open)
+            resp_client_close(client);
+        client->is_open = greet(client, wants_password);
+        if (client->is_open)
+            code = choose_database(client);
         if (code >= 0 || *wants_password)
             break;
-        *may_be_busy |= store->connection.state == CONNECTION_UP && store->connection.in.size == 0;
-        write_reason(&store->connection, reason, CONNECTION_REASON_MAX);
-        store_leave(store);
+        *may_be_busy |=
+            client->connection.state == CONNECTION_UP && client->connection.in.size == 0;
+        write_reason(&client->connection, reason, CONNECTION_REASON_MAX);
+        resp_client_close(client);
     }
     return code;
 }
 
-int store_open(struct store *store)
+int resp_client_open(struct resp_client *client)
 {
-    return store_open_until(store, 0);
+    return resp_client_open_until(client, 0);
 }
 
-int store_open_until(struct store *store, uint64_t deadline_ns)
+int resp_client_open_until(struct resp_client *client, uint64_t deadline_ns)
 {
     char reason[CONNECTION_REASON_MAX] = "";
     bool wants_password = false, may_be_busy = false;
-    const uint64_t busy_until_ns = cli_deadline_ns(store->cli);
+    const uint64_t busy_until_ns = cli_deadline_ns(client->cli);
 
-    int code = cli_find_nodes(store->cli);
+    int code = cli_find_nodes(client->cli);
     if (code != 0)
         return code;
-    code = is_still_open(store) ? choose_database(store) : -1;
+    code = is_still_open(client) ? choose_database(client) : -1;
     if (code < 0)
-        code = try_nodes(store, &wants_password, &may_be_busy, reason);
+        code = try_nodes(client, &wants_password, &may_be_busy, reason);
     while (code < 0 && !wants_password &&
-           os_now_ns(store->cli->os) <
+           os_now_ns(client->cli->os) <
                (may_be_busy && deadline_ns < busy_until_ns ? busy_until_ns : deadline_ns)) {
         pace_retry();
-        code = try_nodes(store, &wants_password, &may_be_busy, reason);
+        code = try_nodes(client, &wants_password, &may_be_busy, reason);
     }
     if (code >= 0)
         return code;
-    connection_close(&store->connection);
+    connection_close(&client->connection);
     if (wants_password)
         return cli_say(CLI_MISUSED, "the nodes want %s: see --password-file",
-                       store->cli->password[0] == '\0' ? "a password" : "another password");
+                       client->cli->password[0] == '\0' ? "a password" : "another password");
     return cli_say(CLI_NOT_DONE, "no node answers: %s", reason);
 }
 
 /* -- Databases --------------------------------------------------------------------------------- */
 
-static void ask_for_database(struct store *store, int database)
+static void ask_for_database(struct resp_client *client, int database)
 {
     char digits[12];
     int size = snprintf(digits, sizeof digits, "%d", database);
 
-    store_ask(store, 2, (struct store_word[]){ STORE_TEXT("SELECT"), { digits, (size_t)size } });
+    resp_client_request(client, 2,
+                        (struct resp_word[]){ RESP_WORD("SELECT"), { digits, (size_t)size } });
 }
 
-int store_count_keys(struct store *store, uint64_t keys[static KV_DATABASES])
+int resp_client_count_keys(struct resp_client *client, uint64_t keys[static KV_DATABASES])
 {
-    struct store_answer answers[2], last;
+    struct resp_reply replies[2], last;
     int code = 0;
 
     for (int i = 0; i < KV_DATABASES; i++) {
-        ask_for_database(store, i);
-        store_ask(store, 1, (struct store_word[]){ STORE_TEXT("DBSIZE") });
+        ask_for_database(client, i);
+        resp_client_request(client, 1, (struct resp_word[]){ RESP_WORD("DBSIZE") });
     }
-    ask_for_database(store, store->database);
+    ask_for_database(client, client->database);
     for (int i = 0; i < KV_DATABASES; i++) {
-        if (!store_answers(store, 2, answers))
+        if (!resp_client_read_many(client, 2, replies))
             return cli_say(CLI_NOT_DONE, "the node has stopped answering");
-        bool exists = answers[0].type != STORE_ERROR; /* older nodes have one */
-        if (exists && answers[1].type == STORE_ERROR && code == 0)
-            code = store_refused(store, &answers[1]);
-        keys[i] = exists && answers[1].type == STORE_NUMBER ? (uint64_t)answers[1].number : 0;
+        bool exists = replies[0].type != RESP_REPLY_ERROR; /* older nodes have one */
+        if (exists && replies[1].type == RESP_REPLY_ERROR && code == 0)
+            code = resp_client_print_error(client, &replies[1]);
+        keys[i] = exists && replies[1].type == RESP_REPLY_INTEGER ? (uint64_t)replies[1].number : 0;
     }
-    return store_answer(store, &last) ? code
-                                      : cli_say(CLI_NOT_DONE, "the node has stopped answering");
+    return resp_client_read(client, &last)
+               ? code
+               : cli_say(CLI_NOT_DONE, "the node has stopped answering");
 }
 
 /* -- Errors ------------------------------------------------------------------------------------ */
@@ -377,7 +382,7 @@ static const struct {
 #define REFUSAL_COUNT (sizeof refusals / sizeof refusals[0])
 
 /* Explains the error "VERSION 7 is the key's". */
-static int refuse_other_version(const struct store_answer *error)
+static int refuse_other_version(const struct resp_reply *error)
 {
     uint64_t version = strtoull((const char *)error->bytes + 8, NULL, 10);
 
@@ -386,7 +391,7 @@ static int refuse_other_version(const struct store_answer *error)
     return cli_say(CLI_NO, "the key has version %" PRIu64, version);
 }
 
-int store_refused(const struct store *store, const struct store_answer *error)
+int resp_client_print_error(const struct resp_client *client, const struct resp_reply *error)
 {
     /* Redis's words for a value that is too long. More may follow. */
     const char *text = (const char *)error->bytes;
@@ -396,11 +401,11 @@ int store_refused(const struct store *store, const struct store_answer *error)
         if (begins_with(error, refusals[i].code))
             exit_code = refusals[i].exit_code;
     /* If several nodes were asked, the reason of the last one does not help. */
-    if (store_is_cut_off(error) && store->cli->places.count > 1)
+    if (resp_error_is_clusterdown(error) && client->cli->addresses.count > 1)
         return cli_say(exit_code, "no node knows a leader: `raftkv status` says what to do");
     if (begins_with(error, "VERSION"))
         return refuse_other_version(error);
-    if (store_is_of_type(error))
+    if (resp_error_is_wrongtype(error))
         return cli_say(CLI_NO, "the value is no string: `raftkv scan --long` prints it");
     /* Release 0.2.0 has the second words. */
     if (begins_with(error, "ERR a value has at most") ||
@@ -413,40 +418,40 @@ int store_refused(const struct store *store, const struct store_answer *error)
     return cli_say(exit_code, "%.*s", (int)(error->size - code_size), text + code_size);
 }
 
-bool store_is_cut_off(const struct store_answer *error)
+bool resp_error_is_clusterdown(const struct resp_reply *error)
 {
     return begins_with(error, "CLUSTERDOWN");
 }
 
-bool store_is_of_type(const struct store_answer *error)
+bool resp_error_is_wrongtype(const struct resp_reply *error)
 {
-    return error->type == STORE_ERROR && begins_with(error, "WRONGTYPE");
+    return error->type == RESP_REPLY_ERROR && begins_with(error, "WRONGTYPE");
 }
 
-bool store_is_gone(const struct store_answer *error)
+bool resp_error_is_gone(const struct resp_reply *error)
 {
     static const char no_key[] = "ERR no such key";
 
-    return error->type == STORE_ERROR &&
+    return error->type == RESP_REPLY_ERROR &&
            (begins_with(error, "WRONGTYPE") || begins_with(error, "NOGROUP") ||
             (error->size == sizeof no_key - 1 && memcmp(error->bytes, no_key, error->size) == 0));
 }
 
-bool store_is_denied(const struct store_answer *error)
+bool resp_error_is_noperm(const struct resp_reply *error)
 {
-    return error->type == STORE_ERROR && begins_with(error, "NOPERM");
+    return error->type == RESP_REPLY_ERROR && begins_with(error, "NOPERM");
 }
 
-bool store_wants_less(const struct store_answer *error)
+bool resp_error_is_too_much(const struct resp_reply *error)
 {
     static const char end[] = "ask for less at a time";
     const size_t size = sizeof end - 1;
 
-    return error->type == STORE_ERROR && error->size >= size &&
+    return error->type == RESP_REPLY_ERROR && error->size >= size &&
            memcmp(error->bytes + error->size - size, end, size) == 0;
 }
 
-bool store_may_pass(const struct store_answer *error)
+bool resp_error_is_transient(const struct resp_reply *error)
 {
     for (size_t i = 0; i < REFUSAL_COUNT; i++)
         if (begins_with(error, refusals[i].code))
@@ -456,31 +461,31 @@ bool store_may_pass(const struct store_answer *error)
 
 /* -- A request with its answer ------------------------------------------------------------------ */
 
-int store_call(struct cli *cli, bool writes, int count, const struct store_word *words,
-               struct store_answer *answer)
+int resp_client_call(struct cli *cli, bool writes, int count, const struct resp_word *words,
+                     struct resp_reply *reply)
 {
-    struct store *store = store_of(cli);
+    struct resp_client *client = resp_client_of(cli);
 
     for (int i = 0;; i++) {
-        int code = store_open(store);
+        int code = resp_client_open(client);
         if (code != 0)
             return code;
-        store_ask(store, count, words);
-        if (store_answer(store, answer)) {
-            if (answer->type != STORE_ERROR)
+        resp_client_request(client, count, words);
+        if (resp_client_read(client, reply)) {
+            if (reply->type != RESP_REPLY_ERROR)
                 return 0;
-            if (!store_is_cut_off(answer) || i + 1 >= cli->places.count)
-                return store_refused(store, answer);
-            store_leave(store);
+            if (!resp_error_is_clusterdown(reply) || i + 1 >= cli->addresses.count)
+                return resp_client_print_error(client, reply);
+            resp_client_close(client);
             continue;
         }
         char reason[CONNECTION_REASON_MAX];
-        (void)connection_reason(&store->connection, reason, sizeof reason);
-        store_leave(store);
-        if (writes && !store->takes_no_writes)
+        (void)connection_reason(&client->connection, reason, sizeof reason);
+        resp_client_close(client);
+        if (writes && !client->takes_no_writes)
             return cli_say(CLI_UNCERTAIN, "%s: it is not known whether the write was carried out",
                            reason);
-        if (i == cli->places.count)
+        if (i == cli->addresses.count)
             return cli_say(CLI_NOT_DONE, "no answer: %s", reason);
     }
 }

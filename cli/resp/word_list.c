@@ -2,7 +2,7 @@
 
 #include <stdlib.h>
 
-void words_add(struct buffer *words, const void *bytes, size_t word_size)
+void word_list_add(struct buffer *words, const void *bytes, size_t word_size)
 {
     uint32_t size = (uint32_t)word_size;
 
@@ -12,23 +12,23 @@ void words_add(struct buffer *words, const void *bytes, size_t word_size)
     buffer_add(words, bytes, size);
 }
 
-struct store_word words_next(const uint8_t *words, size_t *offset)
+struct resp_word word_list_next(const uint8_t *words, size_t *offset)
 {
     uint32_t size;
 
     memcpy(&size, words + *offset, sizeof size);
-    const struct store_word word = { words + *offset + sizeof size, size };
+    const struct resp_word word = { words + *offset + sizeof size, size };
     *offset += sizeof size + size;
     return word;
 }
 
-size_t words_begin(struct buffer *words)
+size_t word_list_begin(struct buffer *words)
 {
-    words_add(words, "", 0);
+    word_list_add(words, "", 0);
     return words->size;
 }
 
-void words_end(struct buffer *words, size_t begin)
+void word_list_end(struct buffer *words, size_t begin)
 {
     const uint32_t size = (uint32_t)(words->size - begin);
 

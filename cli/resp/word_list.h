@@ -3,10 +3,10 @@
 
 #include "cli/resp/resp_client.h"
 
-void words_add(struct buffer *words, const void *bytes, size_t size);
+void word_list_add(struct buffer *words, const void *bytes, size_t size);
 /* Returns the word at `*offset`, borrowed, and moves `*offset` behind it. */
-struct store_word words_next(const uint8_t *words, size_t *offset);
+struct resp_word word_list_next(const uint8_t *words, size_t *offset);
 
 /* A word that is itself made of words: those that are added in between. */
-size_t words_begin(struct buffer *words);
-void words_end(struct buffer *words, size_t begin);
+size_t word_list_begin(struct buffer *words);
+void word_list_end(struct buffer *words, size_t begin);

@@ -82,9 +82,9 @@ static void put_node(FILE *file, const struct survey_node *node, bool is_plain)
                              links = survey_find(node->status, "peer_tls"),
                              plain_links = survey_find(node->status, "plain_links"),
                              clients = survey_find(node->status, "client_tls");
-    char place[PLACE_TEXT_MAX];
+    char address[ADDRESS_TEXT_MAX];
 
-    (void)fprintf(file, "%" PRIu32 "\t%s\t", node->id, place_text(&node->place, place));
+    (void)fprintf(file, "%" PRIu32 "\t%s\t", node->id, address_text(&node->address, address));
     if (node->contact != SURVEY_ANSWERED || until.size == 0) {
         (void)fprintf(file, "%s\t\t\t\t\n",
                       until.size == 0 && node->contact == SURVEY_ANSWERED
@@ -173,7 +173,7 @@ static void print_reload(FILE *file, const struct nodes *nodes)
 
     for (int i = 0; i < survey->count; i++)
         if ((nodes->members >> i & 1) != 0)
-            ports[count++] = survey->nodes[i].place.port;
+            ports[count++] = survey->nodes[i].address.port;
     (void)fputs(", and let the nodes read it:\n    ", file);
     steps_print_reload(file, cluster_find(survey, "service", "yes") != 0, ports, count);
 }

@@ -137,7 +137,7 @@ static void start(struct cli *cli, struct question *question, struct survey_node
     static const char requests[] = "status\r\nmembers\r\nquit\r\n";
 
     *question = (struct question){ .node = node, .sent_ns = os_now_ns(cli->os) };
-    connection_start(&question->connection, &cli->network, &node->place);
+    connection_start(&question->connection, &cli->network, &node->address);
     if (cli->password[0] != '\0')
         cli_log_in(cli, &question->connection);
     connection_send(&question->connection, requests, sizeof requests - 1);
@@ -211,8 +211,8 @@ static void name_nodes(const struct cli *cli, struct survey *survey)
     for (int i = 0; i < survey->count; i++)
         for (int k = 0; k < cli->config.server_count; k++) {
             const struct config_server *server = &cli->config.servers[k];
-            if (survey->nodes[i].place.port == server->client_port &&
-                strcmp(survey->nodes[i].place.host, server->host) == 0)
+            if (survey->nodes[i].address.port == server->client_port &&
+                strcmp(survey->nodes[i].address.host, server->host) == 0)
                 survey->nodes[i].id = server->id;
         }
 }
@@ -220,9 +220,9 @@ static void name_nodes(const struct cli *cli, struct survey *survey)
 void survey_take(struct cli *cli, struct survey *survey)
 {
     *survey = (struct survey){ .source = -1, .config_file = "" };
-    for (int i = 0; i < cli->places.count; i++)
-        (void)survey_add(survey,
-                         &cli->places.items[i]); /* cannot fail: a survey has room for all places */
+    for (int i = 0; i < cli->addresses.count; i++)
+        (void)survey_add(
+            survey, &cli->addresses.items[i]); /* cannot fail: a survey has room for all places */
     ask(cli, survey);
     for (int round = 0; survey_arrange(survey) && round < ROUNDS_MAX; round++)
         ask(cli, survey); /* a node that was just found may have a newer member list */

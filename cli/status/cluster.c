@@ -91,7 +91,7 @@ static void put_certificates(FILE *facts, const struct survey *survey)
                              until = survey_find(first->status, "certificate_until");
     (void)fprintf(facts, "certificate %s\nmistake %.*s\nends %.*s\nname_of_node %s",
                   mistaken != 0 ? "bad" : "ending", mistake.size, mistake.bytes,
-                  until.size < DATE_DAY ? until.size : DATE_DAY, until.bytes, first->place.host);
+                  until.size < DATE_DAY ? until.size : DATE_DAY, until.bytes, first->address.host);
     cluster_put_nodes(facts, "\ncertified ", survey, mistaken != 0 ? mistaken : ending);
     (void)fputc('\n', facts);
 }
@@ -120,7 +120,7 @@ static uint64_t find_allies(const struct survey *survey, const struct survey_nod
 static void put_clusters(FILE *facts, const struct survey *survey)
 {
     const char *before = "groups ";
-    char place[PLACE_TEXT_MAX];
+    char address[ADDRESS_TEXT_MAX];
     int count = 0;
 
     for (int i = 0; i < survey->count; i++) {
@@ -131,7 +131,7 @@ static void put_clusters(FILE *facts, const struct survey *survey)
             continue; /* an earlier node has listed this cluster, or its name differs */
         cluster_put_nodes(facts, before, survey, allies);
         (void)fprintf(facts, " (%" PRIu64 " key%s, --join %s)", keys, keys == 1 ? "" : "s",
-                      survey_log_place(node, place));
+                      survey_log_address(node, address));
         before = "; ";
         count++;
     }
@@ -222,11 +222,11 @@ static bool are_all_silent(const struct survey *survey)
 static void put_silence(FILE *facts, const struct survey *survey)
 {
     const char *before = "contacts ", *silent = are_all_silent(survey) ? "frozen" : "yes";
-    char place[PLACE_TEXT_MAX];
+    char address[ADDRESS_TEXT_MAX];
 
     for (int i = 0; i < survey->count; i++) {
         const struct survey_node *node = &survey->nodes[i];
-        (void)fprintf(facts, "%s%s (%s)", before, place_text(&node->place, place),
+        (void)fprintf(facts, "%s%s (%s)", before, address_text(&node->address, address),
                       survey_contact_text(node));
         before = ", ";
         if (node->contact == SURVEY_DENIED)

@@ -49,10 +49,10 @@ const char *facts_quote(struct survey_text word, char *quoted, size_t size)
 static bool lists(const struct survey_node *node, const struct survey_node *other)
 {
     struct survey_text servers = survey_find(node->status, "servers");
-    char place[PLACE_TEXT_MAX];
+    char address[ADDRESS_TEXT_MAX];
 
     return !node->is_other_cluster && survey_number(node, "id") == node->id &&
-           survey_has_word(servers, place_text(&other->place, place), NULL);
+           survey_has_word(servers, address_text(&other->address, address), NULL);
 }
 
 /* Returns the path of a server.json that lists `node`: that of the node itself, or else that of
@@ -77,12 +77,12 @@ static struct survey_text find_config(const struct survey *survey, const struct 
 static void put_server(FILE *facts, const struct survey *survey, const struct survey_node *node)
 {
     const struct survey_node *source = survey->source >= 0 ? &survey->nodes[survey->source] : node;
-    char file[FACTS_COMMAND_MAX / 2], place[PLACE_TEXT_MAX];
+    char file[FACTS_COMMAND_MAX / 2], address[ADDRESS_TEXT_MAX];
 
     (void)facts_quote(find_config(survey, node), file, sizeof file);
     (void)fprintf(facts, "raftkv-server --config %s", file[0] != '\0' ? file : "FILE");
     if (source != node && (strcmp(file, "FILE") == 0 || strcmp(node->role, "learner") == 0))
-        (void)fprintf(facts, " --join %s", survey_log_place(source, place));
+        (void)fprintf(facts, " --join %s", survey_log_address(source, address));
     (void)fprintf(facts, " %" PRIu32 "\n", node->id);
 }
 
@@ -107,7 +107,7 @@ static bool is_service(const struct survey *survey, const struct survey_node *no
 static void put_commands(FILE *facts, const struct survey *survey, const struct survey_node *node,
                          uint32_t id)
 {
-    unsigned port = node->place.port;
+    unsigned port = node->address.port;
 
     if (is_service(survey, node)) {
         (void)fprintf(facts,
@@ -162,7 +162,7 @@ static void put_disk(FILE *facts, const struct survey_node *node)
     (void)fprintf(facts, "folder_known %s\nbackups %s\nspace  (Path '%.*s' on %s",
                   is_known ? "yes" : "no",
                   is_known && survey_number(node, "disk_full_backups") > 0 ? "yes" : "no",
-                  path.size, path.bytes, node->place.host);
+                  path.size, path.bytes, node->address.host);
     if (total_bytes > 0)
         (void)fprintf(facts, ", %s of %s free",
                       columns_bytes(survey_number(node, "disk_free_bytes"), left),
@@ -278,10 +278,10 @@ static void put_membership(FILE *facts, const struct survey *survey, const struc
     bool is_member = node->id != SURVEY_NO_ID;
     bool is_up =
         leader != NULL && survey_has_word(survey_member(leader->members, node->id), "up", NULL);
-    char place[PLACE_TEXT_MAX];
+    char address[ADDRESS_TEXT_MAX];
 
     (void)fprintf(facts, "next %" PRIu64 "\njoin %s\nours %.*s\n",
-                  survey_number(source, "highest_id") + 1, survey_log_place(source, place),
+                  survey_number(source, "highest_id") + 1, survey_log_address(source, address),
                   ours.size, ours.bytes);
     (void)fprintf(facts, "member %s\nstranger %s\nmisplaced %s\nlost %s\nup %s\n",
                   is_member                   ? "yes"
@@ -314,14 +314,14 @@ void facts_put_node(FILE *facts, const struct survey *survey, const struct surve
     enum survey_contact contact =
         node->contact == SURVEY_NOT_ASKED ? SURVEY_UNREACHABLE : node->contact;
     const char *has_leader = cluster_has_leader(survey) ? "yes" : "no";
-    char place[PLACE_TEXT_MAX];
+    char address[ADDRESS_TEXT_MAX];
 
     (void)fprintf(facts,
                   "node %" PRIu32 "\nplace %s\nhost %s\nport %u\ncontact %s\n"
                   "has_leader %s\ncan_replace %s\nold %s\nnewest %.*s\nslow %s\n",
-                  id, place_text(&node->place, place), node->place.host, (unsigned)node->place.port,
-                  survey_contact_name(contact), has_leader, has_leader, find_age(survey, node),
-                  newest.size, newest.bytes,
+                  id, address_text(&node->address, address), node->address.host,
+                  (unsigned)node->address.port, survey_contact_name(contact), has_leader,
+                  has_leader, find_age(survey, node), newest.size, newest.bytes,
                   cluster_find(survey, "disk_slow", "yes") == UINT64_C(1) << (node - survey->nodes)
                       ? "yes"
                       : "no");

@@ -96,8 +96,8 @@ void links_put_facts(FILE *facts, const struct survey *survey, const struct surv
     (void)fprintf(facts,
                   "node %" PRIu32 "\nhost %s\nlog_port %u\nother %" PRIu32
                   "\nother_host %s\nother_port %u\n",
-                  one->id, one->place.host, (unsigned)one->log_port, other->id, other->place.host,
-                  (unsigned)other->log_port);
+                  one->id, one->address.host, (unsigned)one->log_port, other->id,
+                  other->address.host, (unsigned)other->log_port);
     if (!has_leader)
         (void)fprintf(facts, "cut followers\n");
     else if (center == NULL)

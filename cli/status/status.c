@@ -34,13 +34,13 @@ static void put_value(FILE *file, const struct survey_node *node, const char *na
 
 static void put_identity(FILE *file, const struct survey_node *node)
 {
-    char place[PLACE_TEXT_MAX];
+    char address[ADDRESS_TEXT_MAX];
 
     if (node->id == SURVEY_NO_ID)
         put_value(file, node, "id");
     else
         (void)fprintf(file, "%" PRIu32 "\t", node->id);
-    (void)fprintf(file, "%s\t", place_text(&node->place, place));
+    (void)fprintf(file, "%s\t", address_text(&node->address, address));
     if (node->contact != SURVEY_ANSWERED)
         (void)fprintf(file, "%s\t", survey_contact_text(node));
     else if (node->id != SURVEY_NO_ID && strcmp(node->role, "learner") == 0)

@@ -105,8 +105,8 @@ void status_print_json(FILE *file, const struct survey *survey, const struct jud
         const struct survey_node *node = &survey->nodes[i];
         (void)fprintf(file, "%s\n  {", i > 0 ? "," : "");
         print_json_id(file, "id", node->id);
-        print_json_member(file, "host", node->place.host, ", ");
-        (void)fprintf(file, "\"client_port\": %u, \"log_port\": %u, ", (unsigned)node->place.port,
+        print_json_member(file, "host", node->address.host, ", ");
+        (void)fprintf(file, "\"client_port\": %u, \"log_port\": %u, ", (unsigned)node->address.port,
                       (unsigned)node->log_port);
         print_json_member(file, "membership", node->role, ", ");
         print_json_member(file, "contact", survey_contact_name(node->contact), ", ");

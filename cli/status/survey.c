@@ -56,14 +56,14 @@ uint32_t survey_id(const struct survey_node *node)
 }
 
 /* A node that is not a member reports its own "HOST CLIENTPORT LOGPORT". */
-const char *survey_log_place(const struct survey_node *node, char text[static PLACE_TEXT_MAX])
+const char *survey_log_address(const struct survey_node *node, char text[static ADDRESS_TEXT_MAX])
 {
     struct survey_text address = survey_find(node->status, "address");
     const char *last = memrchr(address.bytes, ' ', (size_t)address.size);
-    struct place place = node->place;
+    struct address log_address = node->address;
 
-    place.port = last != NULL ? (uint16_t)strtoul(last, NULL, 10) : node->log_port;
-    return place_text(&place, text);
+    log_address.port = last != NULL ? (uint16_t)strtoul(last, NULL, 10) : node->log_port;
+    return address_text(&log_address, text);
 }
 
 struct survey_text survey_member(const char *members, uint32_t id)
@@ -189,7 +189,7 @@ static int find_teller(const struct survey *survey)
 struct member_line {
     uint32_t id;
     char role[SURVEY_ROLE_MAX];
-    struct place place;
+    struct address address;
     uint16_t log_port;
 };
 
@@ -220,14 +220,14 @@ static bool read_member(const char *line, struct member_line *member)
         return false;
     line = take_number(line, &member->id);
     line = take_word(line, member->role, sizeof member->role);
-    line = take_word(line, member->place.host, sizeof member->place.host);
+    line = take_word(line, member->address.host, sizeof member->address.host);
     (void)take_number(take_number(line, &client_port), &log_port);
-    member->place.port = (uint16_t)client_port;
+    member->address.port = (uint16_t)client_port;
     member->log_port = (uint16_t)log_port;
     return true;
 }
 
-static bool is_same_place(const struct place *one, const struct place *other)
+static bool is_same_address(const struct address *one, const struct address *other)
 {
     return one->port == other->port && strcmp(one->host, other->host) == 0;
 }
@@ -244,18 +244,18 @@ static struct survey_node *find_node(struct survey *survey, const struct member_
             return node;
     }
     for (int i = 0; i < survey->count; i++)
-        if (is_same_place(&survey->nodes[i].place, &member->place))
+        if (is_same_address(&survey->nodes[i].address, &member->address))
             return &survey->nodes[i];
     return NULL;
 }
 
-struct survey_node *survey_add(struct survey *survey, const struct place *place)
+struct survey_node *survey_add(struct survey *survey, const struct address *address)
 {
     if (survey->count == SURVEY_NODES_MAX)
         return NULL;
     struct survey_node *node = &survey->nodes[survey->count++];
     *node = (struct survey_node){ .contact = SURVEY_NOT_ASKED,
-                                  .place = *place,
+                                  .address = *address,
                                   .id = SURVEY_NO_ID,
                                   .status = strdup(""),
                                   .members = strdup("") };
@@ -269,7 +269,7 @@ static void place_member(struct survey *survey, const struct member_line *member
     struct survey_node *node = find_node(survey, member);
 
     if (node == NULL)
-        node = survey_add(survey, &member->place);
+        node = survey_add(survey, &member->address);
     if (node == NULL)
         return; /* never happens: a cluster has at most half as many members */
     node->id = member->id;
@@ -293,7 +293,7 @@ static void drop(struct survey *survey, int i)
         survey->source = i;
 }
 
-#define SURVEY_LIST_MAX (CONFIG_SERVERS_MAX * PLACE_TEXT_MAX)
+#define SURVEY_LIST_MAX (CONFIG_SERVERS_MAX * ADDRESS_TEXT_MAX)
 
 #define UPTIME_DOUBT_MS 2000 /* how far the uptimes in two answers of one process may differ */
 
@@ -322,21 +322,21 @@ static int compare_ids(const void *one, const void *other)
 static bool add_listed(struct survey *survey)
 {
     char list[SURVEY_LIST_MAX];
-    struct places places;
+    struct addresses addresses;
     int count = survey->count;
 
     for (int i = 0; i < count; i++) {
         struct survey_text servers = survey_find(survey->nodes[i].status, "servers");
         (void)snprintf(list, sizeof list, "%.*s", servers.size, servers.bytes);
-        if (servers.size == 0 || places_parse(list, &places, NULL) < 0)
+        if (servers.size == 0 || addresses_parse(list, &addresses, NULL) < 0)
             continue;
-        for (int k = 0; k < places.count; k++) {
+        for (int k = 0; k < addresses.count; k++) {
             int same = 0;
             while (same < survey->count &&
-                   !is_same_place(&survey->nodes[same].place, &places.items[k]))
+                   !is_same_address(&survey->nodes[same].address, &addresses.items[k]))
                 same++;
             if (same == survey->count)
-                (void)survey_add(survey, &places.items[k]); /* ignored if the survey is full */
+                (void)survey_add(survey, &addresses.items[k]); /* ignored if the survey is full */
         }
     }
     return survey->count > count;

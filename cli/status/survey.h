@@ -16,7 +16,7 @@
 
 struct cli;
 
-#define SURVEY_NODES_MAX PLACES_MAX
+#define SURVEY_NODES_MAX ADDRESSES_MAX
 #define SURVEY_ROLE_MAX 12
 #define SURVEY_NO_ID UINT32_MAX
 
@@ -34,7 +34,7 @@ enum survey_contact {
 };
 
 struct survey_node {
-    struct place place;
+    struct address address;
     enum survey_contact contact;
     /* From the chosen member list (survey.source). */
     uint32_t id;                /* SURVEY_NO_ID: the node is not a member */
@@ -85,7 +85,7 @@ bool survey_is(const struct survey_node *node, const char *name, const char *val
 uint32_t survey_id(const struct survey_node *node);
 
 /* The address at which other nodes reach it, as HOST:PORT. Returns `text`. */
-const char *survey_log_place(const struct survey_node *node, char text[static PLACE_TEXT_MAX]);
+const char *survey_log_address(const struct survey_node *node, char text[static ADDRESS_TEXT_MAX]);
 
 /* Whether both nodes report the same value of `name`. */
 bool survey_is_same(const struct survey_node *one, const struct survey_node *other,
@@ -109,7 +109,7 @@ const struct survey_node *survey_leader(const struct survey *survey);
 const struct survey_node *survey_node(const struct survey *survey, uint32_t id);
 
 /* Adds a node that is yet to be asked; NULL: the survey is full. */
-struct survey_node *survey_add(struct survey *survey, const struct place *place);
+struct survey_node *survey_add(struct survey *survey, const struct address *address);
 /* Chooses a member list and gives each node its place in it. Adds members that were not asked yet,
  * and drops addresses that lead to no node. Returns whether there are nodes to ask. */
 bool survey_arrange(struct survey *survey);

@@ -181,7 +181,7 @@ END_TEST
 
 static const struct {
     const char *list, *found; /* each with a space before it, or the error */
-} addresses[] = {
+} lists[] = {
     { "a:1", " a:1" },
     { "a:1,[::1]:9000,10.0.0.1:65535", " a:1 [::1]:9000 10.0.0.1:65535" },
     { "tls://a:1,b:1", " a:1 b:1 by TLS" },
@@ -194,31 +194,31 @@ static const struct {
 
 START_TEST(addresses_are_printed_as_they_are_given)
 {
-    char text[ERROR_TEXT_MAX] = "", one[PLACE_TEXT_MAX];
-    struct places places;
+    char text[ERROR_TEXT_MAX] = "", one[ADDRESS_TEXT_MAX];
+    struct addresses addresses;
     struct error error;
 
-    if (places_parse(addresses[_i].list, &places, &error) < 0)
+    if (addresses_parse(lists[_i].list, &addresses, &error) < 0)
         (void)snprintf(text, sizeof text, "%s", error.text);
     else
-        for (int i = 0; i < places.count; i++)
-            (void)strcat(strcat(text, " "), place_text(&places.items[i], one));
-    if (text[0] == ' ' && places.are_encrypted)
+        for (int i = 0; i < addresses.count; i++)
+            (void)strcat(strcat(text, " "), address_text(&addresses.items[i], one));
+    if (text[0] == ' ' && addresses.are_encrypted)
         (void)strcat(text, " by TLS");
-    ck_assert_str_eq(text, addresses[_i].found);
+    ck_assert_str_eq(text, lists[_i].found);
 }
 END_TEST
 
 /* To a link-local address without its link, the system opens no connection. */
 START_TEST(an_address_that_cannot_be_used_is_no_unknown_host)
 {
-    const struct place place = { "fe80::1", 9000 };
+    const struct address address = { "fe80::1", 9000 };
     struct connection connection;
     struct network network;
     char text[CONNECTION_REASON_MAX];
 
     network_init(&network, os_linux_new());
-    connection_start(&connection, &network, &place);
+    connection_start(&connection, &network, &address);
     (void)connection_reason(&connection, text, sizeof text); /* another one without IPv6 */
     ck_assert_msg(strncmp(text, "[fe80::1]:9000: ", 16) == 0, "%s", text);
     connection_close(&connection);
@@ -237,7 +237,7 @@ int main(void)
     tcase_add_loop_test(tcase, the_first_of_two_words_has_help, 0, 2);
     tcase_add_test(tcase, the_table_is_consistent);
     tcase_add_loop_test(tcase, seconds_have_up_to_three_decimals, 0, COUNT(seconds));
-    tcase_add_loop_test(tcase, addresses_are_printed_as_they_are_given, 0, COUNT(addresses));
+    tcase_add_loop_test(tcase, addresses_are_printed_as_they_are_given, 0, COUNT(lists));
     tcase_add_test(tcase, an_address_that_cannot_be_used_is_no_unknown_host);
     suite_add_tcase(suite, tcase);
     srunner_run_all(runner, CK_NORMAL);

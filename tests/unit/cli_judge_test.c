@@ -404,10 +404,10 @@ static void make_node(struct survey *survey, uint32_t id, const struct change *c
     bool answers = change == NULL || change->contact == SURVEY_ANSWERED;
 
     *node = (struct survey_node){ .contact = change != NULL ? change->contact : SURVEY_ANSWERED,
-                                  .place.port = (uint16_t)(9000 + id),
+                                  .address.port = (uint16_t)(9000 + id),
                                   .id = SURVEY_NO_ID,
                                   .clock_ahead_ms = change != NULL ? change->clock_ahead_ms : 0 };
-    (void)snprintf(node->place.host, sizeof node->place.host, "m%" PRIu32, id);
+    (void)snprintf(node->address.host, sizeof node->address.host, "m%" PRIu32, id);
     for (uint32_t i = 0; i < NODES; i++)
         if (i != id)
             (void)snprintf(links + strlen(links), sizeof links - strlen(links), "%s%" PRIu32,
@@ -739,7 +739,7 @@ START_TEST(members_that_were_not_asked_are_added)
         ck_assert_uint_eq(survey.nodes[id].id, id);
         ck_assert_int_eq(survey.nodes[id].contact, id == 3 ? SURVEY_ANSWERED : SURVEY_NOT_ASKED);
     }
-    ck_assert_str_eq(survey.nodes[4].place.host, "m4");
+    ck_assert_str_eq(survey.nodes[4].address.host, "m4");
     ck_assert_uint_eq(survey.nodes[4].log_port, 8004);
     survey_release(&survey);
 }
@@ -754,7 +754,7 @@ START_TEST(a_node_without_members_leads_to_others)
     survey.nodes[0].members[0] = '\0';
     ck_assert(survey_arrange(&survey));
     ck_assert_int_eq(survey.count, 2);
-    ck_assert_str_eq(survey.nodes[1].place.host, "m0");
+    ck_assert_str_eq(survey.nodes[1].address.host, "m0");
     ck_assert_int_eq(survey.nodes[1].contact, SURVEY_NOT_ASKED);
     survey.nodes[1].contact = SURVEY_REFUSED;
     ck_assert(!survey_arrange(&survey));
@@ -770,7 +770,7 @@ START_TEST(a_node_by_two_names_is_one)
     for (uint32_t id = 0; id < NODES; id++)
         make_node(&survey, id, NULL);
     make_node(&survey, 3, NULL);
-    (void)snprintf(survey.nodes[NODES].place.host, OS_HOST_MAX, "10.0.0.3");
+    (void)snprintf(survey.nodes[NODES].address.host, OS_HOST_MAX, "10.0.0.3");
     survey.nodes[NODES].status[0] = '\0'; /* it has heard of a newer list by now */
     (void)snprintf(survey.nodes[NODES].status, TEXT_MAX,
                    "id 3\ncluster c\nleader 0\nmembers_index 2\nuptime_ms 3600000\n");

@@ -205,10 +205,10 @@ static void add_node(struct survey *survey, int id, const char *status)
         "plain_links none\nclients 1\nclients_encrypted 1\nclients_plain_from none\n"
         "certificate_until 2028-01-21T10:00:00.000Z\ncertificate_mistake none\n"
         "wall_clock_ms 1768003200000\n";
-    struct survey_node *node = survey_add(survey, &(struct place){ .port = 1 });
+    struct survey_node *node = survey_add(survey, &(struct address){ .port = 1 });
     char text[1024] = "";
 
-    (void)snprintf(node->place.host, sizeof node->place.host, "m%d", id);
+    (void)snprintf(node->address.host, sizeof node->address.host, "m%d", id);
     node->id = (uint32_t)id;
     node->contact = status == NULL ? SURVEY_REFUSED : SURVEY_ANSWERED;
     if (status != NULL)
