@@ -106,13 +106,13 @@ class Metrics(unittest.TestCase):
 
 class Protocol(unittest.TestCase):
     def test_codes_of_errors(self):
-        found = re.findall(r'"(ERR_\w+)"', read("server/client/text/text.c"))
+        found = re.findall(r'"(ERR_\w+)"', read("server/client/text/parse.c"))
         told = [codes(cells[0])[0].split()[0] for cells in rows(section("docs/text-protocol.md", "Errors"))
                 if codes(cells[0])]
         self.assertEqual(sorted(found), sorted(told))
 
     def test_requests(self):
-        sources = read("server/client/text/text.c") + read("server/client/text/admin.c")
+        sources = read("server/client/text/parse.c") + read("server/client/text/admin.c")
         forms = set(re.findall(r'"expected: (\w+(?: \w+)?(?: [<\[][^",]*)?)[",]', sources))
         page = read("docs/text-protocol.md")
         self.assertGreater(len(forms), 10)

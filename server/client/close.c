@@ -6,7 +6,7 @@
 
 #include "server/client/connection.h"
 #include "server/client/frozen.h"
-#include "server/client/redis/pubsub/commands.h"
+#include "server/client/redis/commands/pubsub.h"
 
 #define LINGER_NS 1000000000u /* the time that a client has to close its side */
 

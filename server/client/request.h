@@ -3,9 +3,9 @@
  * A request about keys is a call to the store (kv/op/op.h), and the store answers it in pieces. All
  * other requests, and calls that are refused, are answered with one struct reply.
  *
- * To add a command about keys to the text protocol, add a row in `text.c`, and the printing of its
- * answer. To add another command, add its type as the last one here, the command in `text.c` or
- * `admin.c` and in the text of `unknown_command` in `text.c`, and a row in the table in
+ * To add a command about keys to the text protocol, add a row in `parse.c`, and the printing of its
+ * answer. To add another command, add its type as the last one here, the command in `parse.c` or
+ * `admin.c` and in the text of `unknown_command` in `parse.c`, and a row in the table in
  * `server/node/requests/dispatch.c`. */
 #pragma once
 

@@ -9,7 +9,7 @@
 #include "server/base/sha256.h"
 #include "server/client/auth/acl_categories.h"
 #include "server/client/redis/arguments.h"
-#include "server/client/redis/script_op.h"
+#include "server/client/script_op.h"
 
 static const char no_key[] =
     "NOPERM this user has no permissions to access one of the keys used as arguments";

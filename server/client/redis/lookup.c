@@ -6,9 +6,9 @@
 
 #include "server/client/auth/acl.h"
 #include "server/client/redis/arguments.h"
+#include "server/client/redis/commands/pubsub.h"
 #include "server/client/redis/commands/sentinel.h"
-#include "server/client/redis/pubsub/commands.h"
-#include "server/client/redis/script_op.h"
+#include "server/client/script_op.h"
 
 /* What answers the command: the store, a script, or this layer. */
 #define CALL(opcode_) .opcode = KV_OP_##opcode_

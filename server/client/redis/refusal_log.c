@@ -9,7 +9,7 @@
 
 #include "server/client/connection.h"
 #include "server/client/redis/arguments.h"
-#include "server/client/redis/script_op.h"
+#include "server/client/script_op.h"
 
 /* Appends the argument in lower case, as far as there is room. */
 static void add_word(char name[REFUSALS_NAME_SIZE], const struct kv_argument *word)

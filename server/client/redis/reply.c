@@ -5,8 +5,8 @@
 #include <string.h>
 
 #include "server/client/connection.h"
+#include "server/client/redis/commands/pubsub.h"
 #include "server/client/redis/commands/sentinel.h"
-#include "server/client/redis/pubsub/commands.h"
 
 void session_put(struct client *client, const void *bytes, size_t size)
 {

@@ -1,4 +1,4 @@
-/* The operator commands of the text protocol, about members, leadership and snapshots. text.c calls
+/* The operator commands of the text protocol, about members, leadership and snapshots. parse.c calls
  * them for a line with a command that it does not know. */
 #pragma once
 

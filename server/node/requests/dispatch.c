@@ -4,7 +4,7 @@
 #include <string.h>
 
 #include "server/client/frozen.h"
-#include "server/client/redis/script_op.h"
+#include "server/client/script_op.h"
 #include "server/node/apply.h"
 #include "server/node/effects.h"
 #include "server/node/state.h"

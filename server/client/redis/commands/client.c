@@ -6,7 +6,7 @@
 #include "server/base/buffer.h"
 #include "server/client/connection.h"
 #include "server/client/redis/arguments.h"
-#include "server/client/redis/pubsub/commands.h"
+#include "server/client/redis/commands/pubsub.h"
 
 #define ARGUMENT(i) (&input->arguments[i])
 #define LINE_SIZE_MAX (640 + (int)KV_USER_NAME_MAX)

@@ -5,7 +5,7 @@
 #include "server/client/auth/acl_categories.h"
 #include "server/client/connection.h"
 #include "server/client/redis/arguments.h"
-#include "server/client/redis/script_op.h"
+#include "server/client/script_op.h"
 
 #define ARGUMENT(i) (&input->arguments[i])
 

@@ -6,8 +6,8 @@
 #include "server/client/connection.h"
 #include "server/client/frozen.h"
 #include "server/client/redis/arguments.h"
+#include "server/client/redis/commands/pubsub.h"
 #include "server/client/redis/commands/sentinel.h"
-#include "server/client/redis/pubsub/commands.h"
 
 #define ARGUMENT(i) (&input->arguments[i])
 /* Limit for subcommands: some compare each argument with all connections, settings or commands. */

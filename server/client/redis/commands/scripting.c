@@ -1,6 +1,6 @@
 /* Makes requests for the commands about scripts. */
 #include "server/client/redis/arguments.h"
-#include "server/client/redis/script_op.h"
+#include "server/client/script_op.h"
 
 #define ARGUMENT(i) (&input->arguments[i])
 

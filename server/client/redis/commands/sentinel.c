@@ -8,7 +8,7 @@
 #include "kv/base/glob.h"
 #include "server/client/connection.h"
 #include "server/client/redis/arguments.h"
-#include "server/client/redis/pubsub/commands.h"
+#include "server/client/redis/commands/pubsub.h"
 
 #define ARGUMENT(i) (&input->arguments[i])
 #define MEMBERS_MAX 32

@@ -7,7 +7,7 @@
 
 #include "server/base/deadline.h"
 #include "server/client/forward_codec.h"
-#include "server/client/redis/script_op.h"
+#include "server/client/script_op.h"
 #include "server/node/state.h"
 
 /* Beyond these limits, clients are not read, and their requests wait at the connections. */

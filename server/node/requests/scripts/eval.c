@@ -10,8 +10,8 @@
 #include "server/client/encode.h"
 #include "server/client/forward_codec.h"
 #include "server/client/redis/arguments.h"
-#include "server/client/redis/script_op.h"
 #include "server/client/redis/session.h"
+#include "server/client/script_op.h"
 #include "server/node/state.h"
 #include "server/script/answer.h"
 

@@ -5,7 +5,7 @@
 #include <stdlib.h>
 
 #include "server/client/forward_codec.h"
-#include "server/client/redis/script_op.h"
+#include "server/client/script_op.h"
 #include "server/node/state.h"
 #include "server/script/answer.h"
 

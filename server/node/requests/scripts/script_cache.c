@@ -3,8 +3,8 @@
 #include <string.h>
 
 #include "server/client/redis/arguments.h"
-#include "server/client/redis/script_op.h"
 #include "server/client/redis/session.h"
+#include "server/client/script_op.h"
 #include "server/node/state.h"
 #include "server/script/answer.h"
 

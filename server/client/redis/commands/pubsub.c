@@ -1,4 +1,4 @@
-#include "server/client/redis/pubsub/commands.h"
+#include "server/client/redis/commands/pubsub.h"
 
 #include <stdio.h>
 #include <stdlib.h>

@@ -8,7 +8,7 @@
 #include "server/client/connection.h"
 #include "server/client/frozen.h"
 #include "server/client/redis/arguments.h"
-#include "server/client/redis/pubsub/commands.h"
+#include "server/client/redis/commands/pubsub.h"
 
 #define BYTES_KEPT (4u << 20) /* of each part of struct session_memory, between turns */
 

@@ -3,7 +3,7 @@
 #include <string.h>
 
 #include "server/client/connection.h"
-#include "server/client/redis/pubsub/commands.h"
+#include "server/client/redis/commands/pubsub.h"
 
 static uint32_t mark_of(const struct rights *rights)
 {

@@ -12,7 +12,7 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "server/client/redis/script_op.h"
+#include "server/client/script_op.h"
 #include "server/client/text/admin.h"
 #include "server/client/text/field.h"
 #include "server/client/text/wrong_protocol.h"
