@@ -106,7 +106,7 @@ class Metrics(unittest.TestCase):
 
 class Protocol(unittest.TestCase):
     def test_codes_of_errors(self):
-        found = re.findall(r'"(ERR_\w+)"', read("server/client/text/parse.c"))
+        found = re.findall(r'"(ERR_\w+)"', read("server/client/text/print.c"))
         told = [codes(cells[0])[0].split()[0] for cells in rows(section("docs/text-protocol.md", "Errors"))
                 if codes(cells[0])]
         self.assertEqual(sorted(found), sorted(told))

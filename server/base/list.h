@@ -6,6 +6,9 @@
 #include <stdbool.h>
 #include <stddef.h>
 
+/* The struct of this `type` whose `member` lies at the address `at`. */
+#define CONTAINER_OF(at, type, member) ((type *)(void *)((char *)(at)-offsetof(type, member)))
+
 struct list_link {
     struct list_link *previous, *next; /* NULL: on no list */
 };

@@ -134,8 +134,9 @@ static struct client *oldest_silent_operator(const struct clients *clients)
 {
     for (const struct list_link *at = clients->operators.next; at != &clients->operators;
          at = at->next)
-        if (!CLIENT_OF(at, in_operators)->has_operated && !CLIENT_OF(at, in_operators)->is_ending)
-            return CLIENT_OF(at, in_operators);
+        if (!CONTAINER_OF(at, struct client, in_operators)->has_operated &&
+            !CONTAINER_OF(at, struct client, in_operators)->is_ending)
+            return CONTAINER_OF(at, struct client, in_operators);
     return NULL;
 }
 

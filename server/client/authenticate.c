@@ -93,7 +93,7 @@ static void delay(struct client *client, uint64_t until_ns)
     list_remove(&client->in_stalled);
     client->stalled_ns = until_ns;
     while (next->previous != delayed &&
-           CLIENT_OF(next->previous, in_stalled)->stalled_ns > until_ns)
+           CONTAINER_OF(next->previous, struct client, in_stalled)->stalled_ns > until_ns)
         next = next->previous;
     list_append(next, &client->in_stalled); /* before `next` */
 }
@@ -101,7 +101,7 @@ static void delay(struct client *client, uint64_t until_ns)
 void clients_release_delayed(struct clients *clients, uint64_t until_ns)
 {
     while (!list_is_empty(&clients->delayed)) {
-        struct client *client = CLIENT_OF(clients->delayed.next, in_stalled);
+        struct client *client = CONTAINER_OF(clients->delayed.next, struct client, in_stalled);
         if (client->stalled_ns > until_ns)
             return;
         list_remove(&client->in_stalled);

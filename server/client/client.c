@@ -82,9 +82,8 @@ const char *client_name(const struct client *client, char name[CLIENT_NAME_MAX])
         snprintf(text, sizeof text, "a client of node %" PRIu32, client->stream->ways.node);
     else if (os_peer_address(client->clients->os, client->source.fd, &address) == 0)
         os_address_format(&address, text, sizeof text);
-    bool has_name = client->session != NULL && client->session->name[0] != '\0';
-    snprintf(name, CLIENT_NAME_MAX, has_name ? "%s (%s)" : "%s", text,
-             has_name ? client->session->name : "");
+    const char *own = session_facts(client->session).name;
+    snprintf(name, CLIENT_NAME_MAX, *own != '\0' ? "%s (%s)" : "%s", text, own);
     return name;
 }
 
@@ -222,7 +221,7 @@ static void watch_request(struct client *client, bool is_new_request)
 static bool has_large_request(const struct client *client)
 {
     return client->input_end - client->input_start > LARGE_REQUEST_BYTES ||
-           (client->session != NULL && client->session->queued.size > LARGE_REQUEST_BYTES);
+           session_facts(client->session).queued_bytes > LARGE_REQUEST_BYTES;
 }
 
 uint64_t client_held_until_ns(const struct client *client)
@@ -235,18 +234,18 @@ uint64_t client_held_until_ns(const struct client *client)
     return now_ns + LARGE_PAUSES * (now_ns - clients->large_ns);
 }
 
-static enum input_state run_large(struct client *client, struct input_budget *budget)
+static enum step run_large(struct client *client, struct input_budget *budget)
 {
     struct clients *clients = client->clients;
 
     if (clients->now_ns < client->held_until_ns)
-        return INPUT_HELD;
+        return STEP_HELD;
     clients->large_ns = os_now_ns(clients->os);
-    const enum input_state state = input_run(client, budget);
-    if (state == INPUT_HELD || state == INPUT_STARVES)
+    const enum step step = input_run(client, budget);
+    if (step == STEP_HELD || step == STEP_STARVES)
         client->held_until_ns = client_held_until_ns(client);
     clients->large_ns = 0;
-    return state;
+    return step;
 }
 
 /* Connections that have to wait after some requests in this turn. They go behind those that have had
@@ -267,7 +266,7 @@ static void run_client(struct client *client, struct input_budget *total, struct
         return;
     }
     clients->parsing = client;
-    enum input_state state =
+    enum step step =
         has_large_request(client) ? run_large(client, &budget) : input_run(client, &budget);
     clients->parsing = NULL;
 
@@ -276,17 +275,17 @@ static void run_client(struct client *client, struct input_budget *total, struct
     total->bytes -= bytes < total->bytes ? bytes : total->bytes;
     total->requests -= requests < total->requests ? requests : total->requests;
     watch_request(client, requests > 0);
-    if (state == INPUT_WAITS)
+    if (step == STEP_WAITS)
         return; /* client_wake() puts it back on the list when something changes */
     list_remove(&client->in_work);
-    if (state == INPUT_HELD)
+    if (step == STEP_HELD)
         clients->held_until_ns = clients->now_ns + HELD_NS;
     struct list_link *held = requests > 0 ? &served->held : &clients->held;
     struct list_link *starved = requests > 0 ? &served->starved : &clients->starved;
-    if (state == INPUT_GOES_ON)
+    if (step == STEP_NEXT_TURN)
         queue_work(client);
     else
-        list_append(state == INPUT_STARVES ? starved : held, &client->in_work);
+        list_append(step == STEP_STARVES ? starved : held, &client->in_work);
 }
 
 static void run_handshakes(struct clients *clients, struct input_budget *total,
@@ -297,7 +296,7 @@ static void run_handshakes(struct clients *clients, struct input_budget *total,
     const uint64_t begun_ns = os_now_ns(clients->os);
     const uint64_t end_ns = begun_ns + handshakes_budget_ns(clients, begun_ns);
     do {
-        struct client *client = CLIENT_OF(clients->shaking.next, in_work);
+        struct client *client = CONTAINER_OF(clients->shaking.next, struct client, in_work);
         list_remove(&client->in_work);
         run_client(client, total, served);
         clients->shaken_ns = os_now_ns(clients->os);
@@ -333,7 +332,7 @@ static void run_clients(struct clients *clients)
     clients->is_full = false;
     run_handshakes(clients, &total, &served);
     while (!list_is_empty(&due) && total.bytes > 0 && total.requests > 0 && !clients->is_full) {
-        struct client *client = CLIENT_OF(due.next, in_work);
+        struct client *client = CONTAINER_OF(due.next, struct client, in_work);
         list_remove(&client->in_work);
         run_client(client, &total, &served);
     }
@@ -346,7 +345,8 @@ static void run_clients(struct clients *clients)
 static void expire_requests(struct clients *clients)
 {
     while (!list_is_empty(&clients->unfinished)) {
-        struct client *client = CLIENT_OF(clients->unfinished.next, in_unfinished);
+        struct client *client =
+            CONTAINER_OF(clients->unfinished.next, struct client, in_unfinished);
         if (client->deadline_ns > clients->now_ns)
             return;
         list_remove(&client->in_unfinished);
@@ -368,7 +368,7 @@ static void expire_requests(struct clients *clients)
 static void expire_lingering(struct clients *clients)
 {
     while (!list_is_empty(&clients->lingering)) {
-        struct client *client = CLIENT_OF(clients->lingering.next, in_lingering);
+        struct client *client = CONTAINER_OF(clients->lingering.next, struct client, in_lingering);
         if (client->deadline_ns > clients->now_ns)
             return;
         client_close(client);
@@ -379,7 +379,7 @@ static void expire_lingering(struct clients *clients)
 static void expire_stalled(struct clients *clients)
 {
     while (!list_is_empty(&clients->starved) && !list_is_empty(&clients->stalled)) {
-        struct client *client = CLIENT_OF(clients->stalled.next, in_stalled);
+        struct client *client = CONTAINER_OF(clients->stalled.next, struct client, in_stalled);
         if (client->stalled_ns + STALL_GRACE_NS > clients->now_ns)
             return;
         client_close_later(client, "slow reader, while other clients wait for memory",
@@ -394,11 +394,10 @@ void clients_turn(struct clients *clients, uint64_t now_ns)
     clients_accept(clients);
     clients_release_delayed(clients, now_ns);
     run_clients(clients);
-    session_memory_let_go(&clients->memory_for_sessions);
     expire_requests(clients);
     expire_stalled(clients);
     expire_lingering(clients);
-    retries_turn(clients);
+    redis_turn(clients);
 }
 
 void clients_resume(struct clients *clients, uint64_t now_ns, uint64_t pause_ns)
@@ -407,16 +406,16 @@ void clients_resume(struct clients *clients, uint64_t now_ns, uint64_t pause_ns)
 
     clients->now_ns = now_ns;
     for (struct list_link *at = unfinished->next; at != unfinished; at = at->next)
-        CLIENT_OF(at, in_unfinished)->deadline_ns += pause_ns;
+        CONTAINER_OF(at, struct client, in_unfinished)->deadline_ns += pause_ns;
     for (struct list_link *at = stalled->next; at != stalled; at = at->next)
-        CLIENT_OF(at, in_stalled)->stalled_ns += pause_ns;
+        CONTAINER_OF(at, struct client, in_stalled)->stalled_ns += pause_ns;
 }
 
 bool clients_busy(const struct clients *clients)
 {
     return clients_may_accept(clients) || !list_is_empty(&clients->runnable) ||
            !list_is_empty(&clients->shaking) || !list_is_empty(&clients->flush) ||
-           clients->subscriptions.first != NULL ||
+           redis_is_busy(clients) ||
            (clients->memory_was_released && !list_is_empty(&clients->starved)) ||
            (clients->has_completed && !list_is_empty(&clients->held));
 }
@@ -425,14 +424,17 @@ uint64_t clients_deadline_ns(const struct clients *clients)
 {
     uint64_t deadline_ns = clients->is_stopped ? 0 : clients->accept_paused_ns;
     if (!list_is_empty(&clients->unfinished))
-        sooner(&deadline_ns, CLIENT_OF(clients->unfinished.next, in_unfinished)->deadline_ns);
+        sooner(&deadline_ns,
+               CONTAINER_OF(clients->unfinished.next, struct client, in_unfinished)->deadline_ns);
     if (!list_is_empty(&clients->lingering))
-        sooner(&deadline_ns, CLIENT_OF(clients->lingering.next, in_lingering)->deadline_ns);
+        sooner(&deadline_ns,
+               CONTAINER_OF(clients->lingering.next, struct client, in_lingering)->deadline_ns);
     if (!list_is_empty(&clients->held))
         sooner(&deadline_ns, clients->held_until_ns);
     if (!list_is_empty(&clients->delayed))
-        sooner(&deadline_ns, CLIENT_OF(clients->delayed.next, in_stalled)->stalled_ns);
-    sooner(&deadline_ns, retries_deadline_ns(clients));
+        sooner(&deadline_ns,
+               CONTAINER_OF(clients->delayed.next, struct client, in_stalled)->stalled_ns);
+    sooner(&deadline_ns, redis_deadline_ns(clients));
     return deadline_ns;
 }
 
@@ -475,7 +477,7 @@ void clients_change_limits(struct clients *clients, const struct clients_limits 
 {
     set_limits(clients, limits);
     for (struct list_link *at = clients->all.next; at != &clients->all; at = at->next)
-        client_wake(CLIENT_OF(at, in_all));
+        client_wake(CONTAINER_OF(at, struct client, in_all));
 }
 
 struct clients *clients_new(struct os *os, struct reactor *reactor, struct listener *listener,
@@ -484,9 +486,11 @@ struct clients *clients_new(struct os *os, struct reactor *reactor, struct liste
 {
     struct clients *clients = calloc(1, sizeof(*clients));
     uint8_t *shared = malloc(CLIENT_SHARED_SIZE);
-    if (clients == NULL || shared == NULL) {
+    struct redis *redis = redis_new();
+    if (clients == NULL || shared == NULL || redis == NULL) {
         free(clients);
         free(shared);
+        redis_free(redis);
         *code = -ENOMEM;
         return NULL;
     }
@@ -495,6 +499,7 @@ struct clients *clients_new(struct os *os, struct reactor *reactor, struct liste
     clients->owner = *owner;
     clients->level = ENTRY_LEVEL_OPS;
     clients->shared = shared;
+    clients->redis = redis;
     clients->listener = listener;
     clients->spare_fd = -1;
     list_init(&clients->all);
@@ -503,14 +508,11 @@ struct clients *clients_new(struct os *os, struct reactor *reactor, struct liste
     list_init(&clients->held);
     list_init(&clients->lingering);
     list_init(&clients->operators);
-    subscriptions_init(&clients->subscriptions);
-    keyspace_init(clients);
     list_init(&clients->flush);
     list_init(&clients->unfinished);
     list_init(&clients->stalled);
     list_init(&clients->delayed);
     list_init(&clients->shaking);
-    list_init(&clients->leaving);
     set_limits(clients, limits);
 
     int result = listener_start(listener, reactor, REACTOR_CLIENT, LISTEN_BACKLOG);
@@ -532,17 +534,16 @@ void clients_free(struct clients *clients)
         return;
     clients_stop_listening(clients);
     while (!list_is_empty(&clients->all)) {
-        struct client *client = CLIENT_OF(clients->all.next, in_all);
+        struct client *client = CONTAINER_OF(clients->all.next, struct client, in_all);
         client->outstanding = 0; /* they will never be completed */
         if (client->is_open)
             client_close(client);
         else
             client_free(client);
     }
-    subscriptions_release(&clients->subscriptions);
+    redis_free(clients->redis);
     users_release(&clients->users);
     output_pool_release(&clients->pool);
-    session_memory_release(&clients->memory_for_sessions);
     free(clients->shared);
     free(clients);
 }
@@ -554,7 +555,7 @@ void clients_stop(struct clients *clients)
     clients_stop_listening(clients);
     clients_release_delayed(clients, UINT64_MAX);
     for (struct list_link *at = clients->all.next; at != &clients->all; at = at->next) {
-        struct client *client = CLIENT_OF(at, in_all);
+        struct client *client = CONTAINER_OF(at, struct client, in_all);
         client->is_readable = true;
         client_wake(client);
     }
@@ -571,7 +572,7 @@ bool clients_delivered(const struct clients *clients)
 {
     for (const struct list_link *at = clients->lingering.next; at != &clients->lingering;
          at = at->next)
-        if (transport_unacknowledged(CLIENT_OF(at, in_lingering)) > 0)
+        if (transport_unacknowledged(CONTAINER_OF(at, struct client, in_lingering)) > 0)
             return false;
     return true;
 }
@@ -584,7 +585,7 @@ void clients_list_plain(const struct clients *clients, char text[CLIENTS_PLAIN_T
     text[0] = '\0';
     for (const struct list_link *at = clients->all.previous;
          at != &clients->all && seen < CLIENTS_PLAIN_MAX; at = at->previous) {
-        const struct client *client = CLIENT_OF(at, in_all);
+        const struct client *client = CONTAINER_OF(at, struct client, in_all);
         char name[CLIENT_NAME_MAX], host[PASSWORD_HOST_MAX];
         if (!client->is_open || client->tls != NULL || client_is_stream(client) ||
             !client->has_protocol)

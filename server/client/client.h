@@ -236,6 +236,9 @@ void client_note_refused(const struct client *client, const struct kv_argument *
 /* The same for a call or a script that has reached a limit of the node. */
 void client_note_limit(const struct client *client, const struct kv_op *op, const char *error);
 
+/* Adds an entry to ACL LOG for a command that a script of this client has called. */
+void session_note_denied_script(const struct client *client, const struct rights *rights,
+                                const char *reason, const struct kv_argument *object);
 /* The mark of the rights of its user. */
 uint64_t client_rights_mark(const struct client *client);
 

@@ -6,7 +6,6 @@
 
 #include "server/client/connection.h"
 #include "server/client/frozen.h"
-#include "server/client/redis/commands/pubsub.h"
 
 #define LINGER_NS 1000000000u /* the time that a client has to close its side */
 
@@ -43,9 +42,8 @@ void client_close(struct client *client)
     list_remove(&client->in_unfinished);
     list_remove(&client->in_lingering);
     if (client->session != NULL) {
-        session_unsubscribe_all(client);
+        session_close(client);
         client_thaw(client);
-        list_remove(&client->session->retries.in_leaving);
     }
     clients->stats.clients -= !client_is_stream(client);
     client_leave_operators(client);

@@ -25,11 +25,9 @@
 #include "server/client/auth/acl.h"
 #include "server/client/client.h"
 #include "server/client/output.h"
-#include "server/client/redis/commands/sentinel.h"
-#include "server/client/redis/pubsub/keyspace_events.h"
-#include "server/client/redis/pubsub/subscriptions.h"
-#include "server/client/redis/session.h"
+#include "server/client/protocol.h"
 #include "server/client/text/text.h"
+#include "server/entry.h"
 #include "server/tls/certificates.h"
 
 /* What the node knows of the users for a connection's next request: client_await_users(). */
@@ -54,6 +52,8 @@ struct client {
     struct kv_frozen *frozen; /* frozen.h; or NULL */
 
     struct output output;
+    /* Elements of the current reply so far, less those that they announce: 1 once it is complete. */
+    uint64_t reply_balance;
     uint64_t reserved_bytes; /* estimated size of the replies of pending reads */
     uint32_t outstanding;
     uint32_t proof; /* by what it has logged in (auth/acl.h) */
@@ -84,22 +84,7 @@ struct client {
     bool is_blocked;      /* its only pending request is a REQUEST_WAIT */
 };
 
-/* The connection whose link `member` is at `at`. */
-#define CLIENT_OF(at, member) \
-    ((struct client *)(void *)((char *)(at)-offsetof(struct client, member)))
-
 #define CLIENT_NAME_MAX 160 /* client_name() */
-
-/* The commands whose refusal was logged. */
-#define REFUSALS_MAX 128
-#define REFUSALS_NAME_SIZE 32
-struct refusals {
-    uint32_t count;
-    struct refusal {
-        char name[REFUSALS_NAME_SIZE];
-        bool is_limit;
-    } logged[REFUSALS_MAX];
-};
 
 #define PASSWORD_HOST_MAX 48 /* an address without its port */
 /* An address from which clients have sent passwords. */
@@ -147,9 +132,7 @@ struct clients {
 
     struct list_link all, runnable, starved, held, flush, unfinished, stalled, lingering, operators;
     struct list_link delayed, shaking;
-    struct list_link leaving;   /* sessions: redis/retries.h */
-    const char *why_leaderless; /* clients_set_leaderless() */
-    uint64_t shaken_ns;         /* when the handshakes of the last turn ended */
+    uint64_t shaken_ns; /* when the handshakes of the last turn ended */
     struct password_source password_sources[PASSWORD_SOURCES_MAX];
     bool memory_was_released; /* since `starved` was last tried */
     bool has_completed;       /* a request was completed since `held` was last tried */
@@ -173,15 +156,11 @@ struct clients {
     uint32_t level, level_soon;                 /* clients_set_level() */
     struct clients_stats stats, counted_before; /* the latter at CONFIG RESETSTAT */
     uint8_t *shared; /* CLIENT_SHARED_SIZE bytes: the common input buffer */
-    struct session_memory memory_for_sessions;
-    struct refusals refusals;
     struct clients_note notes[CLIENTS_NOTES_MAX];
     struct users users;    /* as the store has them */
     char why_unknown[256]; /* why the last question about them had no answer */
     struct denials denials;
-    struct sentinel sentinel;
-    struct subscriptions subscriptions;
-    uint32_t events; /* that are told: keyspace_events.c */
+    struct redis *redis; /* protocol.h */
 };
 
 /* Limits for one connection in a turn, and for all together. A stream has the share of several
@@ -314,14 +293,14 @@ bool client_await_users(struct client *client, enum users_need need, enum step *
 /* Takes the owner's answer to the question. `refusal`: NULL, or why there is none. */
 void client_hear_users(struct client *client, const struct reply *refusal);
 
-/* -- input.c ----------------------------------------------------------------------------------- */
+/* -- acl_log.c --------------------------------------------------------------------------------- */
 
-enum input_state {
-    INPUT_WAITS,   /* waits for more input, a completed request, or room in the output */
-    INPUT_GOES_ON, /* has more to do: continue in the next turn */
-    INPUT_STARVES, /* waits for memory */
-    INPUT_HELD,    /* the owner will accept the request later */
-};
+/* Adds an entry to ACL LOG. `reason`: "auth", "command", "key" or "channel". `user` NULL: the
+ * client's. */
+void session_note_denied(const struct client *client, const char *reason,
+                         const struct kv_argument *object, const struct kv_argument *user);
+
+/* -- input.c ----------------------------------------------------------------------------------- */
 
 struct input_budget {
     size_t bytes;
@@ -336,8 +315,9 @@ enum step input_ask(struct client *client, const struct request *request);
  * not overtake, and it is offered again later. */
 bool input_may_answer(struct client *client);
 
-/* Receives and parses within `budget`, and subtracts what it has used. */
-enum input_state input_run(struct client *client, struct input_budget *budget);
+/* Receives and parses within `budget`, and subtracts what it has used. Returns what the connection
+ * waits for: STEP_WAITS, STEP_NEXT_TURN, STEP_STARVES or STEP_HELD. */
+enum step input_run(struct client *client, struct input_budget *budget);
 /* Whether the client waits for an element, and input_run() would read what it has sent since. */
 bool input_may_read_ahead(const struct client *client);
 void input_release(struct client *client);

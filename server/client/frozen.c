@@ -27,7 +27,7 @@ void client_thaw(struct client *client)
 void clients_close_frozen(struct clients *clients, const char *why)
 {
     for (struct list_link *at = clients->all.next; at != &clients->all; at = at->next) {
-        struct client *client = CLIENT_OF(at, in_all);
+        struct client *client = CONTAINER_OF(at, struct client, in_all);
         if (client->frozen == NULL)
             continue;
         client_thaw(client);

@@ -379,7 +379,6 @@ static enum step parse_one(struct client *client, const uint8_t *bytes, size_t s
     }
     if (client_is_stream(client))
         return parse_relayed(client, bytes, size, used);
-    retries_on_parse(client);
     return client->session != NULL ? session_parse(client, bytes, size, used)
                                    : parse_text(client, bytes, size, used);
 }
@@ -574,9 +573,8 @@ static enum step receive_in_place(struct client *client, struct input_budget *bu
     client->input_start = 0;
     client->input_end = size;
     assert(client->input_need > size);
-    size_t whole = client->input_need;
-    if (client->session != NULL && client->session->whole > whole)
-        whole = client->session->whole;
+    const size_t known = session_facts(client->session).request_bytes;
+    const size_t whole = known > client->input_need ? known : client->input_need;
     if (!reserve(client, size + 1, whole))
         return STEP_NEEDS;
     /* Reads only to the end of this request: what follows it belongs in the shared buffer. */
@@ -600,7 +598,7 @@ static void answer_unfinished(struct client *client)
     char missing[TEXT_MISSING_MAX], text[TEXT_MISSING_MAX + 64];
     struct reply reply = { .type = REPLY_ERROR, .error = REPLY_MALFORMED, .text = text };
     if (leftover_size(client) == 0 || client->swallow != 0 || client_is_stream(client) ||
-        (client->session != NULL && resp_has_rest(&client->session->rest)))
+        session_facts(client->session).is_skipping)
         return;
     if (client->session != NULL)
         snprintf(missing, sizeof missing, "the request is not complete");
@@ -660,7 +658,7 @@ bool input_may_read_ahead(const struct client *client)
 
 /* The end of a connection arrives only behind all that was sent before. So what follows a request that
  * waits must leave the socket, or an element would be given to a client that has gone. */
-static enum input_state read_ahead(struct client *client, struct input_budget *budget)
+static enum step read_ahead(struct client *client, struct input_budget *budget)
 {
     const size_t size = leftover_size(client);
 
@@ -677,10 +675,10 @@ static enum input_state read_ahead(struct client *client, struct input_budget *b
         input_release(client);
     if (client->is_at_end || client->has_hung_up)
         client_close_later(client, NULL, NULL);
-    return input_may_read_ahead(client) ? INPUT_GOES_ON : INPUT_WAITS;
+    return input_may_read_ahead(client) ? STEP_NEXT_TURN : STEP_WAITS;
 }
 
-enum input_state input_run(struct client *client, struct input_budget *budget)
+enum step input_run(struct client *client, struct input_budget *budget)
 {
     if (leftover_size(client) == 0)
         client->input_need = 1;
@@ -688,20 +686,16 @@ enum input_state input_run(struct client *client, struct input_budget *budget)
         return read_ahead(client, budget);
     while (client_may_parse(client)) {
         if (budget->requests == 0)
-            return INPUT_GOES_ON;
+            return STEP_NEXT_TURN;
         bool could_receive = client->is_readable && budget->bytes > 0;
         bool could_parse = leftover_size(client) > 0 && leftover_size(client) >= client->input_need;
         enum step step = run_once(client, budget);
-        if (step == STEP_NEXT_TURN)
-            return INPUT_GOES_ON;
-        if (step == STEP_STARVES)
-            return INPUT_STARVES;
-        if (step == STEP_HELD)
-            return INPUT_HELD;
+        if (step == STEP_NEXT_TURN || step == STEP_STARVES || step == STEP_HELD)
+            return step;
         if (step == STEP_WAITS || step == STEP_ENDS)
-            return INPUT_WAITS;
+            return STEP_WAITS;
         if (!could_receive && !could_parse)
-            return client->is_readable ? INPUT_GOES_ON : INPUT_WAITS;
+            return client->is_readable ? STEP_NEXT_TURN : STEP_WAITS;
     }
-    return INPUT_WAITS;
+    return STEP_WAITS;
 }

@@ -33,7 +33,7 @@ static struct client *oldest_unfinished(const struct clients *clients, const str
 {
     for (const struct list_link *at = clients->unfinished.next; at != &clients->unfinished;
          at = at->next) {
-        struct client *client = CLIENT_OF(at, in_unfinished);
+        struct client *client = CONTAINER_OF(at, struct client, in_unfinished);
         if (client != except && client != clients->parsing)
             return client;
     }
@@ -43,8 +43,8 @@ static struct client *oldest_unfinished(const struct clients *clients, const str
 static struct client *oldest_stalled(const struct clients *clients, const struct client *except)
 {
     for (const struct list_link *at = clients->stalled.next; at != &clients->stalled; at = at->next)
-        if (CLIENT_OF(at, in_stalled) != except)
-            return CLIENT_OF(at, in_stalled);
+        if (CONTAINER_OF(at, struct client, in_stalled) != except)
+            return CONTAINER_OF(at, struct client, in_stalled);
     return NULL;
 }
 
@@ -166,9 +166,9 @@ static void end_told(struct client *client, bool noreply)
         const struct reply reply = text_reply_of(clients->pieces);
         client_put_reply(client, &reply);
     } else if (client->session != NULL) {
-        if (client->session->answers_told != (noreply ? 0 : 1))
+        if (client->reply_balance != (noreply ? 0 : 1))
             close_unanswered(client);
-        client->session->answers_told = 0;
+        client->reply_balance = 0;
         session_end_told(client);
     } else if (client_is_stream(client)) {
         put_piece(client, &(struct relay_piece){ .kind = RELAY_END });
@@ -185,7 +185,7 @@ static void end_answer(struct client *client, bool noreply, const struct reply *
         client_hear_users(client, reply);
     else if (reply == NULL)
         end_told(client, noreply);
-    else if (client->session != NULL && client->session->answers_told != 0)
+    else if (client->session != NULL && client->reply_balance != 0)
         close_unanswered(client);
     else if (!noreply)
         client_put_reply(client, reply);
@@ -262,7 +262,7 @@ static void tell(void *context, const struct kv_reply *answer)
         put_piece(client, &(struct relay_piece){ .kind = RELAY_PIECE, .answer = *answer });
         return;
     }
-    client->session->answers_told += 1 - parts_of(answer);
+    client->reply_balance += 1 - parts_of(answer);
     session_tell(client, answer);
 }
 
@@ -404,7 +404,7 @@ void clients_flush(struct clients *clients)
     list_init(&due);
     list_move(&clients->flush, &due);
     while (!list_is_empty(&due) && sends < CLIENTS_TURN_SENDS) {
-        struct client *client = CLIENT_OF(due.next, in_flush);
+        struct client *client = CONTAINER_OF(due.next, struct client, in_flush);
         list_remove(&client->in_flush);
         if (may_send(client)) {
             send_some(client);

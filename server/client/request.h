@@ -67,6 +67,17 @@ struct request {
     const char *name; /* letters, digits, '.', '_', '-'; the first no '.' or '-'; borrowed */
 };
 
+/* The result of handling the request at the front of the input. */
+enum step {
+    STEP_DONE,      /* continue with the next request */
+    STEP_NEEDS,     /* needs more bytes */
+    STEP_WAITS,     /* waits for an event */
+    STEP_NEXT_TURN, /* offer it again in the next turn */
+    STEP_STARVES,   /* waits for memory */
+    STEP_HELD,      /* the owner will accept it later */
+    STEP_ENDS,      /* the connection takes no more requests */
+};
+
 /* The error codes of text-protocol.md. Nodes send the numbers of this enum and the next one to each
  * other (forward_codec.h): add new ones at the end. */
 enum reply_error {

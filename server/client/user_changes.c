@@ -3,7 +3,6 @@
 #include <string.h>
 
 #include "server/client/connection.h"
-#include "server/client/redis/commands/pubsub.h"
 
 static uint32_t mark_of(const struct rights *rights)
 {
@@ -89,7 +88,7 @@ bool client_await_users(struct client *client, enum users_need need, enum step *
     }
     if (need == USERS_WANTED)
         return true;
-    if (client->session == NULL || !session_is_silent(client->session))
+    if (!session_facts(client->session).is_silent)
         client_put_reply(client, &refusal);
     *step = STEP_DONE;
     return false;
@@ -119,8 +118,7 @@ static void change_rights(struct client *client)
     }
     if (client->session == NULL)
         return;
-    client->session->is_aborted |= client->session->is_in_multi;
-    if (client->is_blocked || !session_may_hear_all(client))
+    if (!session_on_acl_change(client) || client->is_blocked)
         close_at_once(client, "the rights of its user have changed");
 }
 
@@ -166,10 +164,10 @@ void clients_change_users(struct clients *clients, const struct kv *kv)
     users_load(&clients->users, kv, &before);
     for (struct list_link *at = clients->all.next, *next; at != &clients->all; at = next) {
         next = at->next;
-        if (CLIENT_OF(at, in_all)->is_open)
-            look_up_again(CLIENT_OF(at, in_all));
+        if (CONTAINER_OF(at, struct client, in_all)->is_open)
+            look_up_again(CONTAINER_OF(at, struct client, in_all));
         else
-            CLIENT_OF(at, in_all)->rights = &rights_of_nobody;
+            CONTAINER_OF(at, struct client, in_all)->rights = &rights_of_nobody;
     }
     users_release(&before);
 }

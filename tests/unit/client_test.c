@@ -18,7 +18,8 @@
 #include <unistd.h>
 
 #include "server/client/client.h"
-#include "server/client/connection.h"
+#include "server/client/redis/pubsub/subscriptions.h"
+#include "server/client/redis/state.h"
 #include "server/client/transport.h"
 #include "server/os/os_linux.h"
 #include "server/reactor.h"
@@ -1148,7 +1149,7 @@ START_TEST(a_request_of_many_arguments_moves_seldom)
     for (int i = 0; i < 199; i++) {
         peer_say(&peer, argument, strlen(argument));
         settle(&world, &peer);
-        const struct client *client = CLIENT_OF(world.clients->all.next, in_all);
+        const struct client *client = CONTAINER_OF(world.clients->all.next, struct client, in_all);
         moves += client->input_space != space;
         space = client->input_space;
     }
@@ -2629,7 +2630,7 @@ START_TEST(a_node_that_cannot_name_a_guest_to_the_leader_catches_up_first)
     clients_set_level(world.clients, _i == 0 ? 0 : ENTRY_LEVEL_KNOWN, 0);
     peer_open(&world, &peer);
     expect_talk(&world, &peer, "ping\r\n", "+PONG\r\n");
-    CLIENT_OF(world.clients->all.next, in_all)->proof = RIGHTS_PROOF_GUEST;
+    CONTAINER_OF(world.clients->all.next, struct client, in_all)->proof = RIGHTS_PROOF_GUEST;
     world.manner = WHEN_TOLD;
     peer_say(&peer, "get a\r\n", 7);
     settle(&world, &peer);
@@ -2971,7 +2972,7 @@ START_TEST(before_there_can_be_users_requests_have_no_mark)
     guarded_init(&world, &passwords, file);
     peer_open(&world, &peer);
     expect_talk(&world, &peer, "auth secret\r\n", "OK\r\n");
-    const struct client *client = CLIENT_OF(world.clients->all.next, in_all);
+    const struct client *client = CONTAINER_OF(world.clients->all.next, struct client, in_all);
     ck_assert_uint_eq(client_rights_mark(client), RIGHTS_MARK_OPEN);
     clients_set_level(world.clients, ENTRY_LEVEL_KNOWN, 0);
     ck_assert_uint_eq(client_rights_mark(client), RIGHTS_MARK_FILE);
@@ -3366,7 +3367,7 @@ START_TEST(who_is_closed_for_memory_gives_back_that_of_tls)
     peer_say(&peer, hello, sizeof hello);
     settle(&world, &peer);
     ck_assert_uint_ge(stats_of(&world).memory_bytes, 16384);
-    client_close_later(CLIENT_OF(world.clients->all.next, in_all), NULL, NULL);
+    client_close_later(CONTAINER_OF(world.clients->all.next, struct client, in_all), NULL, NULL);
     ck_assert_uint_eq(stats_of(&world).memory_bytes, 0);
     await_end(&world, &peer);
     ck_assert_uint_eq(stats_of(&world).memory_bytes, 0);
@@ -3404,7 +3405,7 @@ START_TEST(what_is_encrypted_and_not_sent_yet_is_not_lost)
     struct tls *tls = tls_new(context, peer.fd, TLS_DIALS, &nothing, NULL, 0);
     for (char byte; !tls_is_open(tls); turn(&world))
         ck_assert_int_eq(tls_recv(tls, &byte, 1), -EAGAIN);
-    const struct client *client = CLIENT_OF(world.clients->all.next, in_all);
+    const struct client *client = CONTAINER_OF(world.clients->all.next, struct client, in_all);
     ck_assert_int_eq(setsockopt(client->source.fd, SOL_SOCKET, SO_SNDBUF, &room, sizeof room), 0);
     world.value_size = 30000;
     size_t asked = 0;

@@ -11,7 +11,11 @@
 #pragma once
 
 #include "kv/types/acl.h"
-#include "server/client/redis/lookup.h"
+#include "server/client/request.h"
+
+struct command;
+struct command_input;
+struct command_scratch;
 
 #define RIGHTS_COMMANDS_MAX 512u
 /* A request is refused if its user was changed more often while it was under way. */

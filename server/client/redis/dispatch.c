@@ -1,94 +1,14 @@
-#include "server/client/redis/session.h"
-
+/* From a RESP request to its command: splits it into arguments, looks the command up, checks what
+ * the connection may do now, and then queues it after MULTI, runs it here or passes it to the node. */
 #include <inttypes.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
-#include "server/client/connection.h"
 #include "server/client/frozen.h"
 #include "server/client/redis/arguments.h"
 #include "server/client/redis/commands/pubsub.h"
-
-#define BYTES_KEPT (4u << 20) /* of each part of struct session_memory, between turns */
-
-/* -- Which protocol ---------------------------------------------------------------------------- */
-
-/* First words that only Redis has. AUTH exists in both protocols, and means the text protocol. */
-static const char *const redis_words[] = { "ping",   "hello",  "info",   "echo",  "command",
-                                           "config", "client", "exists", "select" };
-#define WORD_SIZE_MAX 7
-
-enum session_speaks session_detect(const uint8_t *bytes, size_t size)
-{
-    size_t word_size = 0;
-
-    /* `redis-cli --pipe` ends its input with an empty line, even if there is no other input. */
-    for (; size > 2 && bytes[0] == '\r' && bytes[1] == '\n'; size -= 2)
-        bytes += 2;
-    if (bytes[0] == '*')
-        return SESSION_RESP;
-    while (word_size < size && word_size <= WORD_SIZE_MAX &&
-           ((bytes[word_size] | 0x20) >= 'a' && (bytes[word_size] | 0x20) <= 'z'))
-        word_size++;
-    if (word_size > WORD_SIZE_MAX)
-        return SESSION_TEXT;
-    if (word_size == size)
-        return SESSION_UNDECIDED;
-    const struct kv_argument word = { bytes, (uint32_t)word_size };
-    bool is_whole = bytes[word_size] == ' ' || bytes[word_size] == '\r' || bytes[word_size] == '\n';
-    for (size_t i = 0; i < sizeof redis_words / sizeof redis_words[0] && is_whole; i++)
-        if (argument_is(&word, redis_words[i]))
-            return SESSION_RESP;
-    return SESSION_TEXT;
-}
-
-/* -- Life -------------------------------------------------------------------------------------- */
-
-bool session_begin(struct client *client)
-{
-    client->session = calloc(1, sizeof *client->session);
-    if (client->session == NULL) {
-        client_close_later(client, "out of memory", &client->clients->stats.closed_memory);
-        return false;
-    }
-    client->session->client = client;
-    list_init(&client->session->subscriptions);
-    client->session->version = RESP_2;
-    client->session->memory = &client->clients->input_memory;
-    client->session->began_ns = client->stalled_ns;
-    client->session->last_ns = client->clients->now_ns;
-    return true;
-}
-
-void session_free(struct session *session)
-{
-    if (session == NULL)
-        return;
-    session_release_lists(session);
-    free(session);
-}
-
-void session_memory_let_go(struct session_memory *memory)
-{
-    if (memory->scratch.capacity > BYTES_KEPT)
-        command_scratch_release(&memory->scratch);
-    if (memory->argument_capacity > BYTES_KEPT / sizeof *memory->arguments) {
-        free(memory->arguments);
-        memory->arguments = NULL;
-        memory->argument_capacity = 0;
-    }
-}
-
-void session_memory_release(struct session_memory *memory)
-{
-    command_scratch_release(&memory->scratch);
-    free(memory->arguments);
-    free(memory->line);
-    *memory = (struct session_memory){ 0 };
-}
-
-/* -- Requests ---------------------------------------------------------------------------------- */
+#include "server/client/redis/state.h"
 
 /* Ends the process if out of memory, as everywhere: the request must be answered. */
 static void *grow(void *memory, size_t size)
@@ -103,7 +23,7 @@ static void *grow(void *memory, size_t size)
  * Returns the number of arguments. */
 static uint32_t cut(struct client *client, const uint8_t *bytes, const struct resp_parsed *parsed)
 {
-    struct session_memory *memory = &client->clients->memory_for_sessions;
+    struct session_memory *memory = &client->clients->redis->memory;
     struct steps *steps = &client->clients->owner.steps;
     uint32_t most = resp_count(&client->session->progress, parsed);
 
@@ -135,7 +55,7 @@ static enum step end_with_error(struct client *client, const char *text)
 /* Keeps what ACL LOG shows, if the user had no right to it. */
 static void note_denied(struct client *client, const char *error)
 {
-    const struct command_scratch *scratch = &client->clients->memory_for_sessions.scratch;
+    const struct command_scratch *scratch = &client->clients->redis->memory.scratch;
 
     if (strncmp(error, "NOPERM ", 7) == 0)
         session_note_denied(client, rights_reason(error), &scratch->denied, NULL);
@@ -214,7 +134,7 @@ static const char *why_not_here(const struct client *client, const struct comman
 static enum step collect(struct client *client, const struct command *command,
                          struct command_input *input)
 {
-    struct command_scratch *scratch = &client->clients->memory_for_sessions.scratch;
+    struct command_scratch *scratch = &client->clients->redis->memory.scratch;
     struct request request = { 0 };
 
     if (!input_may_answer(client))
@@ -260,7 +180,7 @@ static bool comes_too_early(const struct clients *clients, const struct command 
 static enum step carry_out(struct client *client, const struct command *command,
                            struct command_input *input)
 {
-    struct command_scratch *scratch = &client->clients->memory_for_sessions.scratch;
+    struct command_scratch *scratch = &client->clients->redis->memory.scratch;
     struct request request = { 0 };
 
     if (client->session->is_in_multi && (command->flags & COMMAND_AT_ONCE) == 0)
@@ -292,7 +212,7 @@ static const struct command *find_command(const struct session *session,
 static enum step take(struct client *client, const uint8_t *bytes, const struct resp_parsed *parsed)
 {
     struct clients *clients = client->clients;
-    struct session_memory *memory = &clients->memory_for_sessions;
+    struct session_memory *memory = &clients->redis->memory;
     uint32_t count = cut(client, bytes, parsed);
     struct command_input input = {
         .arguments = memory->arguments,
@@ -379,6 +299,7 @@ enum step session_parse(struct client *client, const uint8_t *bytes, size_t size
     struct kv_argument name;
     enum step step = STEP_DONE;
 
+    retries_on_parse(client);
     if (resp_has_rest(&client->session->rest))
         resp_skip(bytes, size, &client->session->rest, &parsed);
     else

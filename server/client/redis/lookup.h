@@ -71,17 +71,6 @@ static inline bool command_has(const struct command_input *input, uint32_t i)
     return i < input->count;
 }
 
-/* The result of handling the request at the front of the input. */
-enum step {
-    STEP_DONE,      /* continue with the next request */
-    STEP_NEEDS,     /* needs more bytes */
-    STEP_WAITS,     /* waits for an event */
-    STEP_NEXT_TURN, /* offer it again in the next turn */
-    STEP_STARVES,   /* waits for memory */
-    STEP_HELD,      /* the owner will accept it later */
-    STEP_ENDS,      /* the connection takes no more requests */
-};
-
 struct client;
 typedef enum step session_answer(struct client *client, const struct command_input *input);
 

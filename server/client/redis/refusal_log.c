@@ -7,8 +7,8 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "server/client/connection.h"
 #include "server/client/redis/arguments.h"
+#include "server/client/redis/state.h"
 #include "server/client/script_op.h"
 
 /* Appends the argument in lower case, as far as there is room. */
@@ -42,7 +42,7 @@ static void note(const struct client *client, const struct refusal *refusal, con
     char who[CLIENT_NAME_MAX], why[512];
 
     if (!client->is_trusted || clients->owner.on_note == NULL ||
-        !is_news(&clients->refusals, refusal))
+        !is_news(&clients->redis->refusals, refusal))
         return;
     snprintf(why, sizeof why, "%s: %s: %s", client_name(client, who), refusal->name,
              strncmp(error, "ERR ", 4) == 0 ? error + 4 : error);

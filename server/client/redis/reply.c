@@ -1,12 +1,10 @@
-/* Answers to clients that speak RESP: from the node, from the store, and from this layer. */
+/* Writes RESP replies to a connection, for commands that need no store. */
 #include <inttypes.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
-#include "server/client/connection.h"
-#include "server/client/redis/commands/pubsub.h"
-#include "server/client/redis/commands/sentinel.h"
+#include "server/client/redis/state.h"
 
 void session_put(struct client *client, const void *bytes, size_t size)
 {
@@ -30,7 +28,7 @@ static void add(struct resp_printed *printed, const void *bytes, size_t size)
 }
 
 /* Short bytes go out with their header: one piece costs a third of three. */
-static void put_piece(struct client *client, const struct kv_reply *answer)
+void session_print(struct client *client, const struct kv_reply *answer)
 {
     struct resp_printed printed;
 
@@ -53,88 +51,6 @@ static void put_piece(struct client *client, const struct kv_reply *answer)
     }
 }
 
-/* -- From the node and the store --------------------------------------------------------------- */
-
-void session_put_reply(struct client *client, const struct reply *reply)
-{
-    struct session *session = client->session;
-    struct resp_printed printed;
-
-    bool is_muted = session->is_muted;
-    session->is_muted = false;
-    session->is_watch_refused |= session->asked.count > 0 && session->on_told == NULL;
-    session->asked.count = 0; /* the answer will not arrive */
-    if (is_muted)
-        return;
-    if (reply->type == REPLY_STATUS) {
-        session_put_status(client, reply->text);
-        return;
-    }
-    if (reply->type == REPLY_MEMBERS) {
-        session_put_members(client, reply->text, reply->version);
-        return;
-    }
-    const char *word = retries_choose_word(client, reply);
-    if (word == NULL)
-        return;
-    resp_print_refusal(word, reply, &printed);
-    session_put(client, printed.head, printed.head_size);
-}
-
-/* The store's own limits. Its answer does not say to which command it belongs. */
-static void note_limit(const struct client *client, enum kv_error error)
-{
-    static const struct {
-        enum kv_error error;
-        const char *command, *why;
-    } limits[] = {
-        { KV_TOO_MANY, "a command that lists", "a pattern takes too many steps" },
-        { KV_TOO_LONG, "a command on strings", "a value is too long for ValueBytes, or for LCS" },
-        { KV_TOO_MUCH, "a command on much data",
-          "too much work, or an answer beyond half of ClientMemoryBytes" },
-    };
-
-    for (size_t i = 0; i < sizeof limits / sizeof limits[0]; i++) {
-        const struct kv_argument command = { (const uint8_t *)limits[i].command,
-                                             (uint32_t)strlen(limits[i].command) };
-        if (limits[i].error == error)
-            session_note_limit(client, &command, limits[i].why);
-    }
-}
-
-void session_tell(struct client *client, const struct kv_reply *answer)
-{
-    struct kv_reply counted;
-
-    if (answer->type == KV_REPLY_ERROR)
-        note_limit(client, answer->error);
-    if (answer->form == KV_FORM_SUBSCRIBERS) {
-        counted = *answer;
-        clients_count_subscribers(client->clients, &counted);
-        answer = &counted;
-    }
-    if (!session_hears(client->session, answer) && !session_says_own(client, answer))
-        put_piece(client, answer);
-}
-
-void session_end_told(struct client *client)
-{
-    struct session *session = client->session;
-
-    if (client->is_closing)
-        return;
-    if (session->asked.count > 0 && session->on_told != NULL)
-        session->on_told(client);
-    else if (session->asked.count > 0)
-        session_say(client, KV_REPLY_OK);
-    session->asked.count = 0;
-    session->is_muted = false;
-    session_forget_own(session);
-    client_queue_flush(client);
-}
-
-/* -- From this layer --------------------------------------------------------------------------- */
-
 bool session_is_silent(const struct session *session)
 {
     return session->is_silent || session->skips > 0;
@@ -144,7 +60,7 @@ static void say(struct client *client, const struct kv_reply *answer)
 {
     if (session_is_silent(client->session))
         return;
-    put_piece(client, answer);
+    session_print(client, answer);
     client_queue_flush(client);
 }
 

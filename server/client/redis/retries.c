@@ -1,11 +1,11 @@
 #include "server/client/redis/retries.h"
 
 #include <stddef.h>
+#include <string.h>
 
-#include "server/client/connection.h"
+#include "server/client/redis/state.h"
 
-#define LEAVING(at) \
-    ((struct session *)(void *)((char *)(at)-offsetof(struct session, retries.in_leaving)))
+#define LEAVING(at) CONTAINER_OF(at, struct session, retries.in_leaving)
 
 /* -- Closing between two pipelines ------------------------------------------------------------- */
 
@@ -25,7 +25,7 @@ static void look_later(struct client *client, uint32_t looks)
     struct retries *retries = &client->session->retries;
 
     list_remove(&retries->in_leaving);
-    list_append(&client->clients->leaving, &retries->in_leaving);
+    list_append(&client->clients->redis->leaving, &retries->in_leaving);
     retries->look_ns = client->clients->now_ns + RETRIES_LOOK_NS;
     retries->looks = looks;
 }
@@ -40,7 +40,7 @@ static void close_soon(struct client *client)
 static void look(struct client *client)
 {
     struct retries *retries = &client->session->retries;
-    const bool is_leaderless = client->clients->why_leaderless != NULL;
+    const bool is_leaderless = client->clients->redis->why_leaderless != NULL;
     const bool is_busy =
         !has_answered_all(client) || client->is_readable || is_in_transaction(client->session);
 
@@ -61,22 +61,25 @@ static void look(struct client *client)
 
 void retries_turn(struct clients *clients)
 {
-    while (!list_is_empty(&clients->leaving) && retries_deadline_ns(clients) <= clients->now_ns)
-        look(LEAVING(clients->leaving.next)->client);
+    while (!list_is_empty(&clients->redis->leaving) &&
+           retries_deadline_ns(clients) <= clients->now_ns)
+        look(LEAVING(clients->redis->leaving.next)->client);
 }
 
 uint64_t retries_deadline_ns(const struct clients *clients)
 {
-    return list_is_empty(&clients->leaving) ? 0 : LEAVING(clients->leaving.next)->retries.look_ns;
+    return list_is_empty(&clients->redis->leaving)
+               ? 0
+               : LEAVING(clients->redis->leaving.next)->retries.look_ns;
 }
 
 void clients_set_leaderless(struct clients *clients, const char *why)
 {
-    const bool begins = why != NULL && clients->why_leaderless == NULL;
+    const bool begins = why != NULL && clients->redis->why_leaderless == NULL;
 
-    clients->why_leaderless = why;
+    clients->redis->why_leaderless = why;
     for (struct list_link *at = clients->all.next; begins && at != &clients->all; at = at->next) {
-        struct client *client = CLIENT_OF(at, in_all);
+        struct client *client = CONTAINER_OF(at, struct client, in_all);
         if (client->is_open && client->session != NULL)
             close_soon(client);
     }
@@ -107,8 +110,7 @@ void retries_on_receive(struct client *client)
 
 void retries_on_parse(struct client *client)
 {
-    if (client->session != NULL)
-        client->session->retries.is_lone_pop = false;
+    client->session->retries.is_lone_pop = false;
 }
 
 void retries_on_pending(struct client *client, const struct request *request)
@@ -141,7 +143,7 @@ bool retries_allow(struct client *client, const struct request *request, struct 
     if (client->session == NULL)
         return true;
     struct retries *retries = &client->session->retries;
-    const char *why = client->clients->why_leaderless;
+    const char *why = client->clients->redis->why_leaderless;
 
     retries->is_lone_pop =
         is_blocking_pop(request) && !retries->has_written && client->outstanding == 0;
@@ -171,9 +173,9 @@ void retries_on_tryagain(struct client *client)
 /* These are handled only while nothing else is pending, so the error is theirs. */
 static bool is_greeting(const struct session *session)
 {
-    session_answer *const answer = session->input != NULL ? session->last->answer : NULL;
+    const char *name = session->input != NULL ? session->last->name : "";
 
-    return answer == session_ping || answer == session_auth || answer == session_hello;
+    return strcmp(name, "ping") == 0 || strcmp(name, "auth") == 0 || strcmp(name, "hello") == 0;
 }
 
 const char *retries_choose_word(struct client *client, const struct reply *reply)
@@ -200,7 +202,7 @@ const char *retries_choose_word(struct client *client, const struct reply *reply
 bool retries_refuse_ping(struct client *client)
 {
     const struct session *session = client->session;
-    const char *why = client->clients->why_leaderless;
+    const char *why = client->clients->redis->why_leaderless;
 
     if (why == NULL || session->aside != NULL || session_is_silent(session))
         return false;

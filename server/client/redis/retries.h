@@ -23,9 +23,7 @@
  *     between WATCH or MULTI and EXEC: a library that connects again would run the rest unguarded.
  *   - A blocking pop that is refused for lack of a leader, or whose outcome is unknown, gets no error:
  *     the connection is closed, as when a Redis dies. To repeat it does no harm, since an element that
- *     was taken for it is put back. But not after a write in the same pipeline.
- *
- * All functions ignore connections that do not speak RESP. */
+ *     was taken for it is put back. But not after a write in the same pipeline. */
 #pragma once
 
 #include <stdbool.h>
@@ -53,15 +51,9 @@ struct retries {
     uint32_t looks;
 };
 
-/* Call these before more is received, before a request is parsed, when the owner keeps one, and
- * before one is completed. */
-void retries_on_receive(struct client *client);
+/* Call it before a request is parsed. The connection core calls the other hooks: protocol.h. */
 void retries_on_parse(struct client *client);
-void retries_on_pending(struct client *client, const struct request *request);
-void retries_on_complete(struct client *client);
 
-/* Call it before the owner gets a request. Returns false if it has to be refused, with `refusal`. */
-bool retries_allow(struct client *client, const struct request *request, struct reply *refusal);
 /* Call it for an error of the node that is about to be sent. Returns its first word; NULL: the
  * connection is closed instead. */
 const char *retries_choose_word(struct client *client, const struct reply *reply);

@@ -12,7 +12,6 @@
 #include "server/base/buffer.h"
 #include "server/base/list.h"
 #include "server/client/redis/lookup.h"
-#include "server/client/redis/pubsub/subscriptions.h"
 #include "server/client/redis/resp.h"
 #include "server/client/redis/retries.h"
 
@@ -21,6 +20,8 @@ struct client;
 #define SESSION_NAME_MAX 64
 /* Clients use this version to find out which commands the server has. */
 #define SESSION_REDIS_VERSION "7.0.0"
+
+enum subscription_kind { OF_CHANNELS, OF_PATTERNS, OF_SHARDS, SUBSCRIPTION_KINDS };
 
 /* Encoded arguments for a later call. */
 struct session_list {
@@ -34,9 +35,6 @@ struct session {
     struct resp_progress progress;
     struct resp_rest rest;
     char name[SESSION_NAME_MAX + 1], library[SESSION_NAME_MAX + 1];
-
-    /* Pieces of the node's current answer, less the parts that they announce: 1 when it is whole. */
-    uint64_t answers_told;
 
     size_t whole;    /* minimum size of the current request, so that it is read at once */
     bool is_astray;  /* SELECT has failed, and the client has not yet selected another database */
@@ -79,43 +77,19 @@ struct session {
     const struct command *last; /* NULL: none */
 };
 
-/* Memory that all sessions of a node share for the current request. */
-struct session_memory {
-    struct command_scratch scratch;
-    struct kv_argument *arguments;
-    uint32_t argument_capacity;
-    uint8_t *line; /* RESP_LINE_SIZE_MAX bytes */
-    uint64_t requests;
-};
-void session_memory_let_go(struct session_memory *memory); /* frees what large requests needed */
-void session_memory_release(struct session_memory *memory);
-
-/* The first bytes of a connection determine its protocol until it is closed: RESP begins with `*`,
- * or with a first word that only Redis has. Empty lines before them are ignored. */
-enum session_speaks { SESSION_TEXT, SESSION_RESP, SESSION_UNDECIDED };
-enum session_speaks session_detect(const uint8_t *bytes, size_t size);
-
-/* Returns false if out of memory; the client will then be closed. */
-bool session_begin(struct client *client);
-void session_free(struct session *session); /* accepts NULL */
-
-/* Handles the request at the front of `bytes`, if it is complete and allowed now. Then `used` is
- * set. */
-enum step session_parse(struct client *client, const uint8_t *bytes, size_t size, size_t *used);
+static inline bool session_is_subscriber(const struct session *session)
+{
+    return is_linked(&session->in_subscribers);
+}
 
 /* -- Answers ----------------------------------------------------------------------------------- */
-
-/* Sends a reply of the node. */
-void session_put_reply(struct client *client, const struct reply *reply);
-/* session_tell() sends a piece of the answer to a call. session_end_told() ends the answer. */
-void session_tell(struct client *client, const struct kv_reply *answer);
-void session_end_told(struct client *client);
 
 /* Whether the client wants no answer to the current request. */
 bool session_is_silent(const struct session *session);
 
 /* These send pieces of an answer of this layer. session_put() sends encoded bytes. */
 void session_put(struct client *client, const void *bytes, size_t size);
+void session_print(struct client *client, const struct kv_reply *answer); /* even if silent */
 void session_say(struct client *client, enum kv_reply_type type);
 void session_say_number(struct client *client, int64_t number);
 void session_say_bytes(struct client *client, const void *bytes, size_t size);
@@ -186,13 +160,6 @@ extern const struct subcommand session_acl[];
  * (client_await_users()). */
 enum step session_answer_here(struct client *client, const struct command *command,
                               const struct command_input *input);
-/* Keeps what ACL LOG shows. `reason`: as there. `user` NULL: that of the client. */
-void session_note_denied(const struct client *client, const char *reason,
-                         const struct kv_argument *object, const struct kv_argument *user);
-/* The same for a call of a script, whose client may be a stream from another node. */
-void session_note_denied_script(const struct client *client, const struct rights *rights,
-                                const char *reason, const struct kv_argument *object);
-
 /* -- client.c: CLIENT ------------------------------------------------------------------ */
 
 extern const struct subcommand session_client[];

@@ -6,8 +6,8 @@
 
 #include "server/client/auth/acl.h"
 #include "server/client/auth/acl_categories.h"
-#include "server/client/connection.h"
 #include "server/client/redis/arguments.h"
+#include "server/client/redis/state.h"
 
 #define ARGUMENT(i) (&input->arguments[i])
 #define GENERATED_BITS_MAX 4096
@@ -390,68 +390,6 @@ static enum step load(struct client *client, const struct command_input *input)
 }
 
 /* -- What was denied --------------------------------------------------------------------------- */
-
-static bool is_same(const struct denial *a, const struct denial *b)
-{
-    return strcmp(a->reason, b->reason) == 0 && strcmp(a->context, b->context) == 0 &&
-           strcmp(a->object, b->object) == 0 && strcmp(a->user, b->user) == 0;
-}
-
-/* Where the same is noted; otherwise the place of the oldest. */
-static struct denial *place_for(struct denials *denials, const struct denial *denied)
-{
-    struct denial *oldest = &denials->items[0];
-
-    for (uint32_t i = 0; i < DENIALS_MAX; i++) {
-        if (is_same(&denials->items[i], denied))
-            return &denials->items[i];
-        if (denials->items[i].number < oldest->number)
-            oldest = &denials->items[i];
-    }
-    return oldest;
-}
-
-static void note(const struct client *client, const char *reason, const char *context,
-                 const struct kv_argument *object, const struct kv_argument *user)
-{
-    struct denials *denials = &client->clients->denials;
-    struct denial denied = { .count = 1,
-                             .last_ns = client->clients->now_ns,
-                             .number = ++denials->number };
-
-    snprintf(denied.reason, sizeof denied.reason, "%s", reason);
-    snprintf(denied.context, sizeof denied.context, "%s", context);
-    snprintf(denied.object, sizeof denied.object, "%.*s", (int)object->size,
-             (const char *)object->bytes);
-    snprintf(denied.user, sizeof denied.user, "%.*s", (int)user->size, (const char *)user->bytes);
-    (void)client_name(client, denied.client);
-    struct denial *place = place_for(denials, &denied);
-    if (is_same(place, &denied))
-        denied.count = place->count + 1;
-    *place = denied;
-}
-
-static struct kv_argument argument_of(const char *text)
-{
-    return (struct kv_argument){ (const uint8_t *)text, (uint32_t)strlen(text) };
-}
-
-void session_note_denied(const struct client *client, const char *reason,
-                         const struct kv_argument *object, const struct kv_argument *user)
-{
-    const struct kv_argument own = argument_of(client_user(client));
-    const bool is_in_multi = client->session != NULL && client->session->is_in_multi;
-
-    note(client, reason, is_in_multi ? "multi" : "toplevel", object, user != NULL ? user : &own);
-}
-
-void session_note_denied_script(const struct client *client, const struct rights *rights,
-                                const char *reason, const struct kv_argument *object)
-{
-    const struct kv_argument user = argument_of(rights->name);
-
-    note(client, reason, "lua", object, &user);
-}
 
 static const struct denial *newest_before(const struct denials *denials, uint64_t number)
 {

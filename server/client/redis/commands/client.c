@@ -4,9 +4,9 @@
 #include <string.h>
 
 #include "server/base/buffer.h"
-#include "server/client/connection.h"
 #include "server/client/redis/arguments.h"
 #include "server/client/redis/commands/pubsub.h"
+#include "server/client/redis/state.h"
 
 #define ARGUMENT(i) (&input->arguments[i])
 #define LINE_SIZE_MAX (640 + (int)KV_USER_NAME_MAX)
@@ -169,7 +169,7 @@ static enum step list(struct client *client, const struct command_input *input)
     if (error != NULL)
         return refuse(client, error);
     for (const struct list_link *at = all->next; at != all; at = at->next) {
-        const struct client *one = CLIENT_OF(at, in_all);
+        const struct client *one = CONTAINER_OF(at, struct client, in_all);
         if (!is_there(one) || !is_of_type(one, type) || (is_by_id && !has_one_of(one, input)) ||
             !buffer_reserve(&lines, LINE_SIZE_MAX))
             continue;
@@ -218,7 +218,7 @@ static int64_t end_all(struct client *client, const struct victims *victims)
     int64_t count = 0;
 
     for (const struct list_link *at = all->next; at != all; at = at->next) {
-        struct client *one = CLIENT_OF(at, in_all);
+        struct client *one = CONTAINER_OF(at, struct client, in_all);
         if ((one == client && !victims->with_itself) || !is_victim(victims, one))
             continue;
         if (one->is_blocked) /* its answer may never come */
@@ -362,7 +362,7 @@ static enum step unblock(struct client *client, const struct command_input *inpu
     if (!argument_number(ARGUMENT(2), &id))
         return refuse(client, command_no_number);
     for (const struct list_link *at = all->next; at != all; at = at->next) {
-        struct client *one = CLIENT_OF(at, in_all);
+        struct client *one = CONTAINER_OF(at, struct client, in_all);
         if (!is_there(one) || (uint64_t)id != one->id || !one->is_blocked)
             continue;
         owner->on_unblock(owner->context, one, is_error ? CLIENT_UNBLOCK_ERROR : CLIENT_UNBLOCK);

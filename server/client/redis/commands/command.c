@@ -3,8 +3,8 @@
 #include <string.h>
 
 #include "server/client/auth/acl_categories.h"
-#include "server/client/connection.h"
 #include "server/client/redis/arguments.h"
+#include "server/client/redis/state.h"
 #include "server/client/script_op.h"
 
 #define ARGUMENT(i) (&input->arguments[i])
@@ -185,7 +185,7 @@ static const char *find_keys(const struct command *command, const struct command
 
 static enum step say_keys(struct client *client, const struct command_input *input, bool with_flags)
 {
-    struct command_scratch *scratch = &client->clients->memory_for_sessions.scratch;
+    struct command_scratch *scratch = &client->clients->redis->memory.scratch;
     const struct command_input asked = { .arguments = ARGUMENT(2), .count = input->count - 2 };
     const struct command *command = command_find(ARGUMENT(2));
     struct keys keys[KEY_RANGES] = { 0 };
@@ -226,7 +226,7 @@ static enum step get_keys_and_flags(struct client *client, const struct command_
 static void say_command(struct client *client, const struct command *command)
 {
     const struct command_words *words =
-        command_words(command, &client->clients->memory_for_sessions.scratch);
+        command_words(command, &client->clients->redis->memory.scratch);
 
     session_say_array(client, 10);
     session_say_text(client, command->name);
@@ -243,7 +243,7 @@ static void say_command(struct client *client, const struct command *command)
 
 static void say_docs(struct client *client, const struct command *command)
 {
-    struct command_scratch *scratch = &client->clients->memory_for_sessions.scratch;
+    struct command_scratch *scratch = &client->clients->redis->memory.scratch;
     bool is_constant =
         (command->flags & COMMAND_FAST) != 0 && command_words(command, scratch)->last_key >= 0;
 

@@ -3,11 +3,11 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "server/client/connection.h"
 #include "server/client/frozen.h"
 #include "server/client/redis/arguments.h"
 #include "server/client/redis/commands/pubsub.h"
 #include "server/client/redis/commands/sentinel.h"
+#include "server/client/redis/state.h"
 
 #define ARGUMENT(i) (&input->arguments[i])
 /* Limit for subcommands: some compare each argument with all connections, settings or commands. */
@@ -37,7 +37,7 @@ static const char *explain_argument(struct command_scratch *scratch, const char 
 static enum step refuse_argument(struct client *client, const char *text,
                                  const struct kv_argument *argument, const char *end)
 {
-    struct command_scratch *scratch = &client->clients->memory_for_sessions.scratch;
+    struct command_scratch *scratch = &client->clients->redis->memory.scratch;
 
     return refuse(client, explain_argument(scratch, text, argument, end));
 }
@@ -56,8 +56,7 @@ static const char *explain_unknown(const struct command_input *input,
 enum step session_refuse_subcommand(struct client *client, const struct command_input *input)
 {
     if (!argument_is(ARGUMENT(input->count > 1 ? 1 : 0), "help"))
-        return refuse(client,
-                      explain_unknown(input, &client->clients->memory_for_sessions.scratch));
+        return refuse(client, explain_unknown(input, &client->clients->redis->memory.scratch));
     if (input->count > 2) {
         char name[64];
         int size = snprintf(name, sizeof name, "%s|help", command_find(ARGUMENT(0))->name);
@@ -113,7 +112,7 @@ enum step session_run_subcommand(struct client *client, const struct command_inp
 {
     const struct command *command = command_find(ARGUMENT(0));
     const char *error =
-        session_check_subcommand(command, input, &client->clients->memory_for_sessions.scratch);
+        session_check_subcommand(command, input, &client->clients->redis->memory.scratch);
 
     if (error != NULL)
         return refuse(client, error);
@@ -354,7 +353,7 @@ enum step session_ask_members(struct client *client, const struct command_input 
 enum step session_ask_sentinel(struct client *client, const struct command_input *input)
 {
     const char *error = session_check_subcommand(command_find(ARGUMENT(0)), input,
-                                                 &client->clients->memory_for_sessions.scratch);
+                                                 &client->clients->redis->memory.scratch);
 
     return error != NULL ? refuse(client, error) : session_ask_members(client, input);
 }

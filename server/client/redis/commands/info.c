@@ -6,8 +6,10 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "server/client/connection.h"
 #include "server/client/redis/arguments.h"
+#include "server/client/redis/pubsub/keyspace_events.h"
+#include "server/client/redis/pubsub/subscriptions.h"
+#include "server/client/redis/state.h"
 
 #define ARGUMENT(i) (&input->arguments[i])
 
@@ -345,8 +347,10 @@ static void put_rest(struct info_text *text, const char *section, const struct c
         put_number(text, "total_connections_received", now->accepted - before->accepted);
         put_number(text, "total_commands_processed", now->requests - before->requests);
         put_number(text, "rejected_connections", now->refused - before->refused);
-        put_number(text, "pubsub_channels", clients->subscriptions.topic_count[OF_CHANNELS]);
-        put_number(text, "pubsub_patterns", clients->subscriptions.topic_count[OF_PATTERNS]);
+        put_number(text, "pubsub_channels",
+                   clients->redis->subscriptions->topic_count[OF_CHANNELS]);
+        put_number(text, "pubsub_patterns",
+                   clients->redis->subscriptions->topic_count[OF_PATTERNS]);
     } else if (strcmp(section, "keyspace") == 0) {
         put_databases(text, lines);
     }

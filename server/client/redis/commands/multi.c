@@ -3,9 +3,9 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "server/client/connection.h"
 #include "server/client/encode.h"
 #include "server/client/redis/arguments.h"
+#include "server/client/redis/state.h"
 
 /* A list that has grown beyond this size frees its memory when it is cleared. */
 #define LIST_BYTES_KEPT 4096
@@ -140,7 +140,7 @@ static const struct kv_argument own_place = { (const uint8_t *)"\0", 1 };
 void session_queue_own(struct client *client, const struct command_input *input)
 {
     struct session *session = client->session;
-    struct command_scratch *scratch = &client->clients->memory_for_sessions.scratch;
+    struct command_scratch *scratch = &client->clients->redis->memory.scratch;
     struct request request = { 0 };
 
     op_begin(input, scratch, KV_OP_LITERAL);
@@ -268,7 +268,7 @@ void session_forget_own(struct session *session)
 enum step session_exec(struct client *client, const struct command_input *input)
 {
     struct session *session = client->session;
-    struct command_scratch *scratch = &client->clients->memory_for_sessions.scratch;
+    struct command_scratch *scratch = &client->clients->redis->memory.scratch;
     struct request request = { 0 };
 
     if (!session->is_in_multi) {
@@ -353,7 +353,7 @@ static enum step refuse_watch(struct client *client, const char *error)
 enum step session_watch(struct client *client, const struct command_input *input)
 {
     struct session *session = client->session;
-    struct command_scratch *scratch = &client->clients->memory_for_sessions.scratch;
+    struct command_scratch *scratch = &client->clients->redis->memory.scratch;
     struct request request = { 0 };
 
     if (session->is_in_multi) { /* as in Redis, the transaction goes on */

@@ -6,11 +6,11 @@
 
 #include "kv/base/glob.h"
 #include "server/base/endian.h"
-#include "server/client/connection.h"
 #include "server/client/redis/arguments.h"
+#include "server/client/redis/pubsub/subscriptions.h"
+#include "server/client/redis/state.h"
 
-#define IN_SESSION(at) \
-    ((struct subscription *)(void *)((char *)(at)-offsetof(struct subscription, in_session)))
+#define IN_SESSION(at) CONTAINER_OF(at, struct subscription, in_session)
 
 /* Whether the command is about channels, patterns or sharded channels. */
 static enum subscription_kind kind_of(const struct command_input *input)
@@ -106,7 +106,7 @@ static void end_subscribe(struct client *client)
                                 (uint32_t)strlen(session->last->name) };
     const struct command_input input = { .arguments = &name, .count = 1, .rights = client->rights };
     const char *error =
-        rights_check_command(session->last, &input, &client->clients->memory_for_sessions.scratch);
+        rights_check_command(session->last, &input, &client->clients->redis->memory.scratch);
     size_t offset = 0;
 
     if (error != NULL) {
@@ -124,7 +124,7 @@ static void end_subscribe(struct client *client)
  * client is told nothing old. */
 enum step session_subscribe(struct client *client, const struct command_input *input)
 {
-    struct command_scratch *scratch = &client->clients->memory_for_sessions.scratch;
+    struct command_scratch *scratch = &client->clients->redis->memory.scratch;
     const char *error = why_not(client, input);
     struct request request = { 0 };
     bool are_events = true;
@@ -218,7 +218,7 @@ void session_unsubscribe_all(struct client *client)
 
 /* -- PUBSUB ------------------------------------------------------------------------------------ */
 
-#define IN_KIND(at) ((struct topic *)(void *)((char *)(at)-offsetof(struct topic, in_kind)))
+#define IN_KIND(at) CONTAINER_OF(at, struct topic, in_kind)
 
 /* Whether the subcommand is about sharded channels. */
 static enum subscription_kind kind_asked(const struct command_input *input)
@@ -240,7 +240,7 @@ static bool is_asked(const struct topic *topic, const struct command_input *inpu
 /* CHANNELS, SHARDCHANNELS [pattern] */
 static enum step say_channels(struct client *client, const struct command_input *input)
 {
-    const struct list_link *all = &client->clients->subscriptions.all[kind_asked(input)];
+    const struct list_link *all = &client->clients->redis->subscriptions->all[kind_asked(input)];
     int64_t count = 0;
 
     if (input->count > 3 || (input->count == 3 && input->arguments[2].size > KV_CHANNEL_SIZE_MAX)) {
@@ -329,7 +329,8 @@ static enum step say_counts(struct client *client, const struct command_input *i
 static enum step count_patterns(struct client *client, const struct command_input *input)
 {
     (void)input;
-    session_say_number(client, (int64_t)client->clients->subscriptions.topic_count[OF_PATTERNS]);
+    session_say_number(client,
+                       (int64_t)client->clients->redis->subscriptions->topic_count[OF_PATTERNS]);
     return STEP_DONE;
 }
 

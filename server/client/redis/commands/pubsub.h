@@ -10,9 +10,4 @@ session_answer session_subscribe, session_unsubscribe;
 bool session_may_hear_all(const struct client *client);
 void session_unsubscribe_all(struct client *client); /* without an answer */
 
-static inline bool session_is_subscriber(const struct session *session)
-{
-    return is_linked(&session->in_subscribers);
-}
-
 extern const struct subcommand session_pubsub[];

@@ -6,9 +6,10 @@
 #include <string.h>
 
 #include "kv/base/glob.h"
-#include "server/client/connection.h"
 #include "server/client/redis/arguments.h"
 #include "server/client/redis/commands/pubsub.h"
+#include "server/client/redis/pubsub/subscriptions.h"
+#include "server/client/redis/state.h"
 
 #define ARGUMENT(i) (&input->arguments[i])
 #define MEMBERS_MAX 32
@@ -118,7 +119,7 @@ static const char *service_of(const struct clients *clients)
  * clear each other's keys. */
 static void note_another(struct clients *clients, const char *name)
 {
-    struct sentinel *sentinel = &clients->sentinel;
+    struct sentinel *sentinel = &clients->redis->sentinel;
     char why[256];
 
     if (sentinel->has_noted_another)
@@ -134,7 +135,7 @@ static void note_another(struct clients *clients, const char *name)
 /* Whether this node serves this name. Without a name in server.json, it serves any. */
 static bool is_served(struct clients *clients, const struct kv_argument *argument)
 {
-    struct sentinel *sentinel = &clients->sentinel;
+    struct sentinel *sentinel = &clients->redis->sentinel;
     char name[SENTINEL_SERVICE_MAX + 1];
 
     snprintf(name, sizeof name, "%.*s", (int)argument->size, (const char *)argument->bytes);
@@ -383,7 +384,7 @@ void session_put_members(struct client *client, const char *lines, uint64_t own_
     struct member_lines members;
 
     read_members(lines, own_id, &members);
-    if (client->clients->why_leaderless != NULL)
+    if (client->clients->redis->why_leaderless != NULL)
         members.leader = members.master = -1;
     if (argument_is(name, "role")) {
         say_role(client, &members);
@@ -400,7 +401,7 @@ void session_put_members(struct client *client, const char *lines, uint64_t own_
 
 void clients_tell_leader(struct clients *clients, const char *place)
 {
-    struct sentinel *sentinel = &clients->sentinel;
+    struct sentinel *sentinel = &clients->redis->sentinel;
     const char *asked = sentinel->asked, *service = service_of(clients);
     char message[2 * sizeof sentinel->leader + SENTINEL_SERVICE_MAX + 2];
 

@@ -8,18 +8,6 @@
 #pragma once
 
 #include "server/client/redis/session.h"
-#include "server/os/os.h"
-
-struct clients;
-
-#define SENTINEL_SERVICE_MAX 64 /* longest service name that is stored */
-
-/* What this node's clients have asked and learned. */
-struct sentinel {
-    char leader[OS_HOST_MAX + 8];         /* "HOST PORT"; "": not known yet */
-    char asked[SENTINEL_SERVICE_MAX + 1]; /* the first service name that a client asked for */
-    bool has_noted_another;
-};
 
 /* The subcommands of SENTINEL. They run when the node has returned its members. */
 extern const struct subcommand session_sentinel[];

@@ -3,7 +3,8 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "server/client/connection.h"
+#include "server/client/redis/pubsub/subscriptions.h"
+#include "server/client/redis/state.h"
 
 /* Each letter has a bit, in this order. `A` stands for the first 10. No event has `m`: a read
  * that misses is not in the log. */
@@ -21,9 +22,9 @@ static uint32_t bits_of(uint8_t letter)
     return letter == 'A' ? ALL : at == NULL ? 0 : BIT(at - letters);
 }
 
-void keyspace_init(struct clients *clients)
+void keyspace_init(struct redis *redis)
 {
-    clients->events = ALL | IN_KEYSPACE | IN_KEYEVENT;
+    redis->events = ALL | IN_KEYSPACE | IN_KEYEVENT;
 }
 
 bool keyspace_set(struct clients *clients, const struct kv_argument *setting)
@@ -35,19 +36,19 @@ bool keyspace_set(struct clients *clients, const struct kv_argument *setting)
             return false;
         events |= bits_of(setting->bytes[i]);
     }
-    clients->events = events;
-    clients->subscriptions.all_hear_events = true;
+    clients->redis->events = events;
+    clients->redis->subscriptions->all_hear_events = true;
     return true;
 }
 
 void keyspace_get(const struct clients *clients, char text[static KEYSPACE_TEXT_MAX])
 {
-    const bool has_all = (clients->events & ALL) == ALL;
+    const bool has_all = (clients->redis->events & ALL) == ALL;
 
     if (has_all)
         *text++ = 'A';
     for (int i = 0; letters[i] != '\0'; i++)
-        if ((clients->events & BIT(i)) != 0 && !(has_all && BIT(i) < IN_KEYSPACE))
+        if ((clients->redis->events & BIT(i)) != 0 && !(has_all && BIT(i) < IN_KEYSPACE))
             *text++ = letters[i];
     *text = '\0';
 }
@@ -63,11 +64,11 @@ struct kv_argument keyspace_key_of(const struct kv_argument *channel,
 
 bool clients_want_events(const struct clients *clients)
 {
-    const struct subscriptions *subscriptions = &clients->subscriptions;
+    const struct subscriptions *subscriptions = clients->redis->subscriptions;
 
     return (subscriptions->event_channels > 0 ||
             subscriptions_have_patterns(subscriptions, MESSAGE_EVENT)) &&
-           (clients->events & (IN_KEYSPACE | IN_KEYEVENT)) != 0;
+           (clients->redis->events & (IN_KEYSPACE | IN_KEYEVENT)) != 0;
 }
 
 void clients_tell_event(struct clients *clients, const struct kv_event *event)
@@ -76,17 +77,18 @@ void clients_tell_event(struct clients *clients, const struct kv_event *event)
     struct kv_argument channel = { .bytes = bytes };
 
     /* Events also come for clients that wait for keys. */
-    if (!clients_want_events(clients) || (clients->events & bits_of((uint8_t)event->type)) == 0)
+    if (!clients_want_events(clients) ||
+        (clients->redis->events & bits_of((uint8_t)event->type)) == 0)
         return;
     const struct kv_argument name = { (const uint8_t *)event->name, (uint32_t)strlen(event->name) };
-    if ((clients->events & IN_KEYSPACE) != 0) {
+    if ((clients->redis->events & IN_KEYSPACE) != 0) {
         channel.size = (uint32_t)snprintf((char *)bytes, CHANNEL_FRONT_MAX,
                                           "__keyspace@%u__:", (unsigned)event->database);
         memcpy(bytes + channel.size, event->key.bytes, event->key.size);
         channel.size += event->key.size;
         subscriptions_tell(clients, MESSAGE_EVENT, &channel, &name);
     }
-    if ((clients->events & IN_KEYEVENT) != 0) {
+    if ((clients->redis->events & IN_KEYEVENT) != 0) {
         channel.size = (uint32_t)snprintf((char *)bytes, sizeof bytes, "__keyevent@%u__:%s",
                                           (unsigned)event->database, event->name);
         subscriptions_tell(clients, MESSAGE_EVENT, &channel, &event->key);

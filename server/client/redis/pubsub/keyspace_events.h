@@ -22,8 +22,9 @@
     "class character. Use 'Ag$lshzxeKEtmdn'."
 
 struct clients;
+struct redis;
 
-void keyspace_init(struct clients *clients);
+void keyspace_init(struct redis *redis);
 /* Reads the setting, in Redis's letters. Returns false if one is unknown. */
 bool keyspace_set(struct clients *clients, const struct kv_argument *letters);
 /* The key that the message of an event is about: a part of its channel, or its text. */

@@ -7,7 +7,8 @@
 
 #include "kv/base/glob.h"
 #include "server/base/endian.h"
-#include "server/client/connection.h"
+#include "server/client/redis/pubsub/keyspace_events.h"
+#include "server/client/redis/state.h"
 
 #define CAPACITY_MIN 64
 /* A message of this size is sent from where it is; a smaller one is copied for each client. */
@@ -20,11 +21,9 @@
 #define EVENT_PREFIX "__key"
 #define HEAD_SIZE_MAX (KV_CHANNEL_SIZE_MAX + 64)
 
-#define TOPIC_OF(at) ((struct topic *)(void *)((char *)(at)-offsetof(struct topic, in_kind)))
-#define SESSION_OF(at) \
-    ((struct session *)(void *)((char *)(at)-offsetof(struct session, in_subscribers)))
-#define IN_TOPIC(at) \
-    ((struct subscription *)(void *)((char *)(at)-offsetof(struct subscription, in_topic)))
+#define TOPIC_OF(at) CONTAINER_OF(at, struct topic, in_kind)
+#define SESSION_OF(at) CONTAINER_OF(at, struct session, in_subscribers)
+#define IN_TOPIC(at) CONTAINER_OF(at, struct subscription, in_topic)
 
 /* A message that is yet to be told, in a block of its own. `text` has what follows the head of every
  * telling: channel and message, as RESP. */
@@ -159,7 +158,7 @@ static struct subscription *find_pair(const struct subscriptions *subscriptions,
 struct subscription *subscriptions_find(const struct client *client, enum subscription_kind kind,
                                         const struct kv_argument *name)
 {
-    const struct subscriptions *subscriptions = &client->clients->subscriptions;
+    const struct subscriptions *subscriptions = client->clients->redis->subscriptions;
     const struct topic *topic = find_topic(subscriptions, kind, name);
 
     return topic == NULL ? NULL : find_pair(subscriptions, topic, client->session);
@@ -192,7 +191,7 @@ static uint64_t *event_topics(struct subscriptions *subscriptions, enum subscrip
 static struct topic *make_topic(struct clients *clients, enum subscription_kind kind,
                                 const struct kv_argument *name)
 {
-    struct subscriptions *subscriptions = &clients->subscriptions;
+    struct subscriptions *subscriptions = clients->redis->subscriptions;
     struct topic *topic = allocate(clients, sizeof *topic + name->size);
 
     topic->kind = kind;
@@ -212,7 +211,7 @@ static struct topic *make_topic(struct clients *clients, enum subscription_kind 
 void subscriptions_add(struct client *client, enum subscription_kind kind,
                        const struct kv_argument *name)
 {
-    struct subscriptions *subscriptions = &client->clients->subscriptions;
+    struct subscriptions *subscriptions = client->clients->redis->subscriptions;
     struct session *session = client->session;
 
     if (subscriptions->key.k0 == 0)
@@ -239,7 +238,7 @@ void subscriptions_add(struct client *client, enum subscription_kind kind,
 void subscriptions_remove(struct client *client, struct subscription *subscription)
 {
     struct clients *clients = client->clients;
-    struct subscriptions *subscriptions = &clients->subscriptions;
+    struct subscriptions *subscriptions = clients->redis->subscriptions;
     struct topic *topic = subscription->topic;
 
     client->session->subscribed[topic->kind]--;
@@ -317,7 +316,7 @@ void clients_count_subscribers(const struct clients *clients, struct kv_reply *a
     *answer = (struct kv_reply){
         .type = KV_REPLY_NUMBER,
         .number =
-            count_subscribers(&clients->subscriptions,
+            count_subscribers(clients->redis->subscriptions,
                               answer->number != 0 ? MESSAGE_SHARDED : MESSAGE_PLAIN, &channel),
     };
 }
@@ -334,7 +333,7 @@ void clients_add_audience(const struct clients *clients, struct client_audience 
         if (name.size > left)
             return;
         audience->subscribers[i] +=
-            (uint32_t)subscriptions_of(&clients->subscriptions, kind, &name);
+            (uint32_t)subscriptions_of(clients->redis->subscriptions, kind, &name);
         left -= name.size;
         at = name.bytes + name.size;
     }
@@ -354,7 +353,7 @@ static size_t put_bulk(uint8_t *to, const struct kv_argument *bytes, struct step
 void subscriptions_tell(struct clients *clients, enum message_type type,
                         const struct kv_argument *channel, const struct kv_argument *text)
 {
-    struct subscriptions *subscriptions = &clients->subscriptions;
+    struct subscriptions *subscriptions = clients->redis->subscriptions;
     const size_t size_max = 40 + (size_t)channel->size + text->size;
 
     if (!subscriptions_have_patterns(subscriptions, type) &&
@@ -388,7 +387,7 @@ void clients_publish(struct clients *clients, const struct kv_message *message)
 
 static void drop_first(struct clients *clients)
 {
-    struct subscriptions *subscriptions = &clients->subscriptions;
+    struct subscriptions *subscriptions = clients->redis->subscriptions;
     struct message *message = subscriptions->first;
 
     subscriptions->first = message->next;
@@ -489,7 +488,7 @@ static bool tell_patterns(struct subscriptions *subscriptions, const struct mess
 
 bool clients_tell_messages(struct clients *clients, uint64_t *steps)
 {
-    struct subscriptions *subscriptions = &clients->subscriptions;
+    struct subscriptions *subscriptions = clients->redis->subscriptions;
 
     while (subscriptions->first != NULL) {
         const struct message *message = subscriptions->first;
@@ -508,7 +507,7 @@ bool clients_tell_messages(struct clients *clients, uint64_t *steps)
 
 void clients_close_subscribers(struct clients *clients, const char *why)
 {
-    const struct list_link *all = &clients->subscriptions.sessions;
+    const struct list_link *all = &clients->redis->subscriptions->sessions;
 
     for (struct list_link *at = all->next; at != all; at = at->next)
         client_close_later(SESSION_OF(at)->client, why, NULL);

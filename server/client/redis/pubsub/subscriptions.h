@@ -14,14 +14,11 @@
 #include "kv/base/siphash.h"
 #include "kv/store/notify.h"
 #include "server/base/list.h"
+#include "server/client/redis/session.h"
 
-struct client;
 struct clients;
-struct session;
 
 enum message_type { MESSAGE_PLAIN, MESSAGE_SHARDED, MESSAGE_EVENT /* keyspace_events.h */ };
-enum subscription_kind { OF_CHANNELS, OF_PATTERNS, OF_SHARDS, SUBSCRIPTION_KINDS };
-
 /* A hash table of structs that begin with a `struct hashed`. All zero: empty. */
 struct hashed {
     struct hashed *next;
