@@ -7,7 +7,7 @@
 #include "cli/cli.h"
 #include "cli/cluster/chown.h"
 #include "cli/cluster/run.h"
-#include "cli/help/help.h"
+#include "cli/terminal/columns.h"
 #include "cli/terminal/progress.h"
 #include "server/node/survivor.h"
 #include "server/os/os_linux.h"
@@ -71,7 +71,7 @@ static void explain(const struct cli *cli, const struct survivor *survivor)
            cli->arguments.count > 1 ? ", which has the newest entry" : "");
     for (size_t i = 0; i < sizeof points / sizeof points[0]; i++) {
         printf("- ");
-        help_wrap(stdout, points[i], 2, 2);
+        columns_wrap(stdout, points[i], 2, 2);
     }
     printf("\n");
 }

@@ -1,36 +1,11 @@
 #include "cli/help/help.h"
 #include "cli/commands.h"
+#include "cli/terminal/columns.h"
 
 #include <stdbool.h>
 #include <string.h>
 
 #define TEXT_COLUMN 31
-
-void help_wrap(FILE *file, const char *text, int column, int indent)
-{
-    bool is_first = true; /* no word has been printed in this line yet */
-
-    for (;;) {
-        text += strspn(text, " ");
-        int size = (int)strcspn(text, " \n");
-        if (size > 0 && !is_first && column + 1 + size > HELP_WIDTH) {
-            column = fprintf(file, "\n%*s", indent, "") - 1;
-            is_first = true;
-        }
-        if (size > 0)
-            column += fprintf(file, "%s%.*s", is_first ? "" : " ", size, text);
-        is_first = is_first && size == 0;
-        text += size;
-        if (*text == '\0')
-            break;
-        if (*text == '\n') {
-            column = fprintf(file, "\n%*s", indent, "") - 1;
-            is_first = true;
-            text++;
-        }
-    }
-    (void)fputc('\n', file);
-}
 
 /* Ends the left column, and prints `text` beside it, or below it if the left column is too long. */
 static void print_row(FILE *file, int column, const char *text)
@@ -40,7 +15,7 @@ static void print_row(FILE *file, int column, const char *text)
         column = 0;
     }
     (void)fprintf(file, "%*s", TEXT_COLUMN - column, "");
-    help_wrap(file, text, TEXT_COLUMN, TEXT_COLUMN);
+    columns_wrap(file, text, TEXT_COLUMN, TEXT_COLUMN);
 }
 
 static void print_option(FILE *file, const struct cli_option_row *option)
@@ -59,7 +34,7 @@ static void print_exits(FILE *file)
     (void)fprintf(file, "\nExit codes\n");
     for (int i = 0; i < cli_exit_count; i++) {
         int column = fprintf(file, "  %-3d ", cli_exits[i].code);
-        help_wrap(file, cli_exits[i].text, column, column);
+        columns_wrap(file, cli_exits[i].text, column, column);
     }
 }
 
@@ -109,10 +84,10 @@ static void print_command(FILE *file, const struct cli_command *command)
     (void)fprintf(file, "Usage: raftkv %s%s%s%s\n", command->name,
                   command->options != 0 ? " [OPTION]..." : "",
                   command->arguments[0] != '\0' ? " " : "", command->arguments);
-    help_wrap(file, help_sentence(command->text, sentence), 0, 0);
+    columns_wrap(file, help_sentence(command->text, sentence), 0, 0);
     if (command->more != NULL) {
         (void)fputc('\n', file);
-        help_wrap(file, command->more, 0, 0);
+        columns_wrap(file, command->more, 0, 0);
     }
     if (command->options != 0)
         (void)fprintf(file, "\nOptions\n");

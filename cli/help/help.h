@@ -8,11 +8,6 @@
 /* Prints the answer to --version or --help. Returns false if neither was given. */
 bool help_answer(FILE *file, const struct arguments *arguments);
 
-/* Prints `text` in lines of up to HELP_WIDTH letters, and a line end. The first line begins at
- * `column`, further lines at `indent`. */
-#define HELP_WIDTH 79
-void help_wrap(FILE *file, const char *text, int column, int indent);
-
 /* Makes a sentence of a description in the table: "print the version" becomes "Print the version.".
  * Returns `sentence`. */
 #define HELP_SENTENCE_MAX 256

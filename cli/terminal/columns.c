@@ -118,3 +118,29 @@ const char *columns_time(uint64_t ms, char text[static COLUMNS_TEXT_MAX])
     (void)snprintf(text, COLUMNS_TEXT_MAX, "%" PRIu64 " %s", ms / units[unit].ms, units[unit].name);
     return text;
 }
+
+void columns_wrap(FILE *file, const char *text, int column, int indent)
+{
+    bool is_first = true; /* no word has been printed in this line yet */
+
+    for (;;) {
+        text += strspn(text, " ");
+        int size = (int)strcspn(text, " \n");
+        if (size > 0 && !is_first && column + 1 + size > COLUMNS_WRAP_WIDTH) {
+            column = fprintf(file, "\n%*s", indent, "") - 1;
+            is_first = true;
+        }
+        if (size > 0)
+            column += fprintf(file, "%s%.*s", is_first ? "" : " ", size, text);
+        is_first = is_first && size == 0;
+        text += size;
+        if (*text == '\0')
+            break;
+        if (*text == '\n') {
+            column = fprintf(file, "\n%*s", indent, "") - 1;
+            is_first = true;
+            text++;
+        }
+    }
+    (void)fputc('\n', file);
+}

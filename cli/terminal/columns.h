@@ -32,6 +32,11 @@ FILE *columns_begin(struct columns_rows *rows);
 void columns_print(FILE *file, struct columns_rows *rows, const struct column *columns, int count,
                    int width);
 
+/* Prints `text` in lines of up to COLUMNS_WRAP_WIDTH letters, and a line end. The first line begins at
+ * `column`, further lines at `indent`. */
+#define COLUMNS_WRAP_WIDTH 79
+void columns_wrap(FILE *file, const char *text, int column, int indent);
+
 #define COLUMNS_TEXT_MAX 32
 /* "512 B", "1.2 kB", "34 MB". Returns `text`. */
 const char *columns_bytes(uint64_t bytes, char text[static COLUMNS_TEXT_MAX]);
