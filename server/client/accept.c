@@ -17,7 +17,7 @@ static const uint8_t all_in_use_tls[] = { 21, 3, 3, 0, 2, 2, 80 };
 
 /* -- Places ------------------------------------------------------------------------------------ */
 
-static bool has_place(const struct clients *clients)
+static bool has_free_connection(const struct clients *clients)
 {
     return clients->stats.clients - clients->operator_count < clients->limits.connections;
 }
@@ -31,13 +31,13 @@ void client_leave_operators(struct client *client)
 
 bool client_may_ask(struct client *client, const struct request *request)
 {
-    bool needs_place = request->type == REQUEST_OP || request->type == REQUEST_SCRIPT;
+    bool needs_ordinary_connection = request->type == REQUEST_OP || request->type == REQUEST_SCRIPT;
     if (!is_linked(&client->in_operators))
         return true;
-    if (needs_place && has_place(client->clients))
+    if (needs_ordinary_connection && has_free_connection(client->clients))
         client_leave_operators(client);
-    client->has_operated |= !needs_place;
-    return !needs_place || !is_linked(&client->in_operators);
+    client->has_operated |= !needs_ordinary_connection;
+    return !needs_ordinary_connection || !is_linked(&client->in_operators);
 }
 
 /* How to refuse a client, by the `size` bytes that were received into the shared buffer, and are
@@ -64,7 +64,7 @@ void client_refuse(struct client *client)
 
     clients->stats.refused++;
     clients_note(clients, "client connection refused", all_in_use);
-    if (transport_is_shaking(client)) { /* it would have to wait for the reason */
+    if (transport_is_handshaking(client)) { /* it would have to wait for the reason */
         client_close_later(client, NULL, NULL);
         return;
     }
@@ -142,7 +142,7 @@ static struct client *oldest_silent_operator(const struct clients *clients)
 
 /* Makes room for a connection that may be an operator's. Only its first request will tell, so the
  * oldest silent one is refused instead. */
-static bool make_place_for_operator(struct clients *clients)
+static bool make_space_for_operator(struct clients *clients)
 {
     if (clients->operator_count < CLIENTS_OPERATORS_MAX)
         return true;
@@ -166,7 +166,7 @@ static bool client_start(struct clients *clients, int fd)
         client_free(client);
         return false;
     }
-    if (!has_place(clients)) {
+    if (!has_free_connection(clients)) {
         list_append(&clients->operators, &client->in_operators);
         clients->operator_count++;
     }
@@ -184,7 +184,7 @@ static void accept_one(struct clients *clients)
         refuse_for_descriptors(clients);
     else if (fd < 0) /* mostly out of memory: try again a little later */
         clients->accept_paused_ns = clients->now_ns + ACCEPT_PAUSE_NS;
-    else if (!has_place(clients) && !make_place_for_operator(clients))
+    else if (!has_free_connection(clients) && !make_space_for_operator(clients))
         refuse(clients, fd, all_in_use);
     else if (!client_start(clients, fd))
         refuse(clients, fd, "out of memory");

@@ -49,8 +49,8 @@ static struct kv_argument argument_of(const char *text)
     return (struct kv_argument){ (const uint8_t *)text, (uint32_t)strlen(text) };
 }
 
-void session_note_denied(const struct client *client, const char *reason,
-                         const struct kv_argument *object, const struct kv_argument *user)
+void acl_log_add(const struct client *client, const char *reason, const struct kv_argument *object,
+                 const struct kv_argument *user)
 {
     const struct kv_argument own = argument_of(client_user(client));
     const bool is_in_multi = session_facts(client->session).is_in_multi;
@@ -58,10 +58,10 @@ void session_note_denied(const struct client *client, const char *reason,
     note(client, reason, is_in_multi ? "multi" : "toplevel", object, user != NULL ? user : &own);
 }
 
-void session_note_denied_script(const struct client *client, const struct rights *rights,
-                                const char *reason, const struct kv_argument *object)
+void acl_log_add_script(const struct client *client, const struct acl *acl, const char *reason,
+                        const struct kv_argument *object)
 {
-    const struct kv_argument user = argument_of(rights->name);
+    const struct kv_argument user = argument_of(acl->name);
 
     note(client, reason, "lua", object, &user);
 }

@@ -135,7 +135,7 @@ static void refresh(struct clients *clients)
 
 bool clients_is_default_open(const struct clients *clients)
 {
-    const struct rights *fallback = clients->users.fallback;
+    const struct acl *fallback = clients->users.fallback;
 
     return fallback == NULL || (fallback->is_on && !fallback->needs_password);
 }
@@ -157,14 +157,13 @@ static bool find_name(const struct tls *tls, char text[TLS_USER_MAX], struct kv_
 }
 
 /* The rights of the user whom the certificate names; NULL: it names none who may log in. */
-static const struct rights *find_certified(const struct clients *clients, const struct tls *tls)
+static const struct acl *find_certified(const struct clients *clients, const struct tls *tls)
 {
     char text[TLS_USER_MAX];
     struct kv_argument name;
-    const struct rights *rights =
-        find_name(tls, text, &name) ? users_find(&clients->users, &name) : NULL;
+    const struct acl *acl = find_name(tls, text, &name) ? users_find(&clients->users, &name) : NULL;
 
-    return rights != NULL && rights->is_on ? rights : NULL;
+    return acl != NULL && acl->is_on ? acl : NULL;
 }
 
 /* Whether the certificate was made for somebody else than `default`. `raftkv` shows that of the
@@ -175,7 +174,7 @@ static bool is_guest(const struct tls *tls)
     struct kv_argument name;
 
     return tls != NULL && tls_shows_other(tls) &&
-           !(find_name(tls, text, &name) && rights_is_default(&name));
+           !(find_name(tls, text, &name) && acl_is_default_user(&name));
 }
 
 /* Where certificates are required, they alone keep strangers from an open `default`. So once there are
@@ -194,28 +193,28 @@ static const struct tls *tls_of(const struct client *client)
 static void become_default(struct client *client)
 {
     client->is_trusted = is_open_to(client->clients, tls_of(client));
-    client->rights = client->clients->users.fallback;
-    client->proof = is_guest(tls_of(client)) ? RIGHTS_PROOF_GUEST : RIGHTS_PROOF_NONE;
+    client->acl = client->clients->users.fallback;
+    client->proof = is_guest(tls_of(client)) ? ACL_PROOF_GUEST : ACL_PROOF_NONE;
 }
 
 void client_begin_login(struct client *client)
 {
-    const struct rights *rights = find_certified(client->clients, tls_of(client));
+    const struct acl *acl = find_certified(client->clients, tls_of(client));
 
-    if (rights == NULL) {
+    if (acl == NULL) {
         become_default(client);
         return;
     }
     client->is_trusted = true;
-    client->rights = rights;
-    client->proof = RIGHTS_PROOF_CERTIFICATE;
+    client->acl = acl;
+    client->proof = ACL_PROOF_CERTIFICATE;
 }
 
 /* -- Logins ------------------------------------------------------------------------------------ */
 
 /* What comes of a password. */
 struct login {
-    const struct rights *rights;
+    const struct acl *acl;
     uint32_t proof;
     uint64_t answer_ns; /* when to answer; 0: at once */
 };
@@ -226,18 +225,18 @@ struct login {
 static bool accept(const struct clients *clients, const struct kv_argument *user,
                    const struct kv_argument *password, struct login *login)
 {
-    const bool is_default = rights_is_default(user);
-    const struct rights *rights =
+    const bool is_default = acl_is_default_user(user);
+    const struct acl *acl =
         is_default ? clients->users.fallback : users_find(&clients->users, user);
 
     if (is_default && clients->limits.passwords != NULL &&
         passwords_accept(clients->limits.passwords, password->bytes, password->size)) {
-        login->rights = &rights_of_file;
+        login->acl = &acl_of_password_file;
         return true;
     }
-    login->rights = rights;
-    return rights != NULL && (rights->needs_password || !is_default) &&
-           rights_accept(rights, password, &login->proof);
+    login->acl = acl;
+    return acl != NULL && (acl->needs_password || !is_default) &&
+           acl_accepts_password(acl, password, &login->proof);
 }
 
 static enum password_verdict judge(struct clients *clients, const char *from,
@@ -281,7 +280,7 @@ enum password_verdict client_authenticate(struct client *client, const struct kv
 
     if (user == NULL)
         user = &default_name;
-    if (rights_is_default(user) && is_open_to(client->clients, tls_of(client))) {
+    if (acl_is_default_user(user) && is_open_to(client->clients, tls_of(client))) {
         become_default(client);
         return PASSWORD_RIGHT;
     }
@@ -290,10 +289,9 @@ enum password_verdict client_authenticate(struct client *client, const struct kv
     if (login.answer_ns != 0)
         delay(client, login.answer_ns);
     if (verdict == PASSWORD_WRONG)
-        session_note_denied(client, "auth", &(struct kv_argument){ (const uint8_t *)"AUTH", 4 },
-                            user);
+        acl_log_add(client, "auth", &(struct kv_argument){ (const uint8_t *)"AUTH", 4 }, user);
     if (verdict == PASSWORD_RIGHT) { /* after a wrong one, it stays logged in if it was */
-        client->rights = login.rights;
+        client->acl = login.acl;
         client->proof = login.proof;
         client->is_trusted = true;
     }
@@ -304,14 +302,14 @@ enum password_verdict client_authenticate(struct client *client, const struct kv
 
 enum clients_admission clients_admit(struct clients *clients, struct clients_visitor *visitor)
 {
-    const struct rights *certified = find_certified(clients, visitor->tls);
+    const struct acl *certified = find_certified(clients, visitor->tls);
     const struct kv_argument *user = visitor->user;
     struct login login;
 
     visitor->answer_ns = 0;
-    if (is_open_to(clients, visitor->tls) && rights_may_watch(clients->users.fallback))
+    if (is_open_to(clients, visitor->tls) && acl_may_monitor(clients->users.fallback))
         return CLIENTS_ADMITTED;
-    if (certified != NULL && rights_may_watch(certified))
+    if (certified != NULL && acl_may_monitor(certified))
         return CLIENTS_ADMITTED;
     if (visitor->password == NULL)
         return CLIENTS_ASKED;
@@ -322,5 +320,5 @@ enum clients_admission clients_admit(struct clients *clients, struct clients_vis
     visitor->answer_ns = login.answer_ns;
     if (verdict != PASSWORD_RIGHT)
         return verdict == PASSWORD_WRONG ? CLIENTS_REFUSED : CLIENTS_UNREAD;
-    return rights_may_watch(login.rights) ? CLIENTS_ADMITTED : CLIENTS_FORBIDDEN;
+    return acl_may_monitor(login.acl) ? CLIENTS_ADMITTED : CLIENTS_FORBIDDEN;
 }

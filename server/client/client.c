@@ -153,7 +153,7 @@ static void queue_work(struct client *client)
 {
     struct clients *clients = client->clients;
 
-    list_append(transport_is_shaking(client) ? clients->shaking.next : &clients->runnable,
+    list_append(transport_is_handshaking(client) ? clients->handshaking.next : &clients->runnable,
                 &client->in_work);
 }
 
@@ -202,7 +202,7 @@ static bool has_unfinished_request(const struct client *client)
     bool has_part = size > 0 && size < client->input_need;
     /* A stream has no time-out: it is as fast as the link to the other node. */
     return !client->is_ending && !client->is_closing && !client_is_stream(client) &&
-           (has_part || client->swallow != 0 || transport_is_shaking(client));
+           (has_part || client->swallow != 0 || transport_is_handshaking(client));
 }
 
 /* The time-out covers a request from its first to its last byte. */
@@ -291,16 +291,16 @@ static void run_client(struct client *client, struct input_budget *total, struct
 static void run_handshakes(struct clients *clients, struct input_budget *total,
                            struct served *served)
 {
-    if (list_is_empty(&clients->shaking))
+    if (list_is_empty(&clients->handshaking))
         return;
     const uint64_t begun_ns = os_now_ns(clients->os);
     const uint64_t end_ns = begun_ns + handshakes_budget_ns(clients, begun_ns);
     do {
-        struct client *client = CONTAINER_OF(clients->shaking.next, struct client, in_work);
+        struct client *client = CONTAINER_OF(clients->handshaking.next, struct client, in_work);
         list_remove(&client->in_work);
         run_client(client, total, served);
         clients->shaken_ns = os_now_ns(clients->os);
-    } while (!list_is_empty(&clients->shaking) && clients->shaken_ns < end_ns);
+    } while (!list_is_empty(&clients->handshaking) && clients->shaken_ns < end_ns);
 }
 
 void clients_offer_held(struct clients *clients)
@@ -352,7 +352,8 @@ static void expire_requests(struct clients *clients)
         list_remove(&client->in_unfinished);
         if (!client_may_parse(client)) {
             watch_request(client, true); /* this node does not read it: the time-out begins again */
-        } else if (client->output.size > 0 || client->is_cut_off || transport_is_shaking(client)) {
+        } else if (client->output.size > 0 || client->is_cut_off ||
+                   transport_is_handshaking(client)) {
             client_close_later(client, "request not complete in time (RequestTimeoutMs)",
                                &clients->stats.closed_slow_request);
         } else {
@@ -414,7 +415,7 @@ void clients_resume(struct clients *clients, uint64_t now_ns, uint64_t pause_ns)
 bool clients_busy(const struct clients *clients)
 {
     return clients_may_accept(clients) || !list_is_empty(&clients->runnable) ||
-           !list_is_empty(&clients->shaking) || !list_is_empty(&clients->flush) ||
+           !list_is_empty(&clients->handshaking) || !list_is_empty(&clients->flush) ||
            redis_is_busy(clients) ||
            (clients->memory_was_released && !list_is_empty(&clients->starved)) ||
            (clients->has_completed && !list_is_empty(&clients->held));
@@ -512,7 +513,7 @@ struct clients *clients_new(struct os *os, struct reactor *reactor, struct liste
     list_init(&clients->unfinished);
     list_init(&clients->stalled);
     list_init(&clients->delayed);
-    list_init(&clients->shaking);
+    list_init(&clients->handshaking);
     set_limits(clients, limits);
 
     int result = listener_start(listener, reactor, REACTOR_CLIENT, LISTEN_BACKLOG);

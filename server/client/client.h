@@ -47,8 +47,8 @@ enum client_verdict {
 #define CLIENTS_OPERATORS_MAX 16
 
 /* Channels, and how many clients have subscribed to each. */
-#define CLIENT_AUDIENCE_BYTES_MAX 65536u
-struct client_audience {
+#define SUBSCRIBER_COUNTS_BYTES_MAX 65536u
+struct subscriber_counts {
     uint64_t request; /* the number of the request that asks: client_request_number() */
     bool is_sharded;
     uint32_t count, size;    /* channels, and the bytes of their names */
@@ -73,7 +73,7 @@ struct clients_owner {
     uint32_t (*value_size)(void *context, const struct client *client, struct request *request);
     /* Adds the subscribers at other nodes. Returns false if they are not known yet: then the request
      * is offered again, as with CLIENT_HELD. NULL: there are no other nodes. */
-    bool (*add_audience)(void *context, struct client_audience *audience);
+    bool (*add_subscriber_counts)(void *context, struct subscriber_counts *counts);
     /* NULL: the owner knows no REQUEST_WAIT. */
     void (*on_unblock)(void *context, struct client *client, enum client_unblock why);
     /* Logs an event: a refused or closed connection, and the reason. */
@@ -122,13 +122,13 @@ bool client_is_too_large_for_older(const struct request *request);
 
 /* Tells clients that follow a Sentinel that the leader, or its address, has changed. `place`: "HOST
  * PORT". */
-void clients_tell_leader(struct clients *clients, const char *place);
+void clients_announce_leader(struct clients *clients, const char *address);
 
 /* Why this node has had no leader for long; NULL: that is not so. Borrowed until the next call.
  * Meanwhile it names no master, and sends Redis's clients elsewhere (redis/retries.h). */
 void clients_set_leaderless(struct clients *clients, const char *why);
 
-/* Tells a message to its subscribers (redis/pubsub/subscriptions.h), in the next clients_tell_messages(). */
+/* Tells a message to its subscribers (redis/pubsub/subscriptions.h), in the next clients_deliver_messages(). */
 struct kv_message;
 void clients_publish(struct clients *clients, const struct kv_message *message);
 /* Tells messages. Returns false if the turn has no time for more: then call it again in the next one,
@@ -136,16 +136,16 @@ void clients_publish(struct clients *clients, const struct kv_message *message);
  * each turn. A step is one telling, or about ten comparisons with patterns. So many take less than
  * 0.1 ms, and up to 2 ms if all clients need memory that was never used. The last comparison may take
  * 1 ms more (KV_CHANNEL_SIZE_MAX). */
-#define CLIENTS_TELL_STEPS_MAX 256u
-bool clients_tell_messages(struct clients *clients, uint64_t *steps);
+#define CLIENTS_DELIVER_STEPS_MAX 256u
+bool clients_deliver_messages(struct clients *clients, uint64_t *steps);
 /* The same for the event of a key (redis/pubsub/keyspace_events.h), and whether any client would be told one. */
 struct kv_event;
-void clients_tell_event(struct clients *clients, const struct kv_event *event);
+void clients_notify_keyspace_event(struct clients *clients, const struct kv_event *event);
 bool clients_want_events(const struct clients *clients);
 /* Replaces the answer to PUBLISH (KV_FORM_SUBSCRIBERS) by the number of subscribers at this node. */
 void clients_count_subscribers(const struct clients *clients, struct kv_reply *answer);
 /* Adds the subscribers at this node. Ignores names that do not fit in `size`. */
-void clients_add_audience(const struct clients *clients, struct client_audience *audience);
+void clients_add_subscriber_counts(const struct clients *clients, struct subscriber_counts *counts);
 /* Closes all connections that have subscriptions, because they would miss messages. */
 void clients_close_subscribers(struct clients *clients, const char *why);
 
@@ -158,9 +158,8 @@ bool clients_are_open(const struct clients *clients);
 /* The same by the user `default` alone, whatever PasswordFile is. */
 bool clients_is_default_open(const struct clients *clients);
 /* Whether a user still has the rights with this mark (auth/acl.h); `rights`: set to them. */
-struct rights;
-bool clients_have_rights(const struct clients *clients, uint64_t mark,
-                         const struct rights **rights);
+struct acl;
+bool clients_have_acl(const struct clients *clients, uint64_t mark, const struct acl **rights);
 
 /* Whether somebody who asks at another port may read facts about this node. Who could read them here
  * may: whoever can run INFO, or the commands of operators. Wrong passwords are counted, logged and
@@ -237,10 +236,10 @@ void client_note_refused(const struct client *client, const struct kv_argument *
 void client_note_limit(const struct client *client, const struct kv_op *op, const char *error);
 
 /* Adds an entry to ACL LOG for a command that a script of this client has called. */
-void session_note_denied_script(const struct client *client, const struct rights *rights,
-                                const char *reason, const struct kv_argument *object);
+void acl_log_add_script(const struct client *client, const struct acl *rights, const char *reason,
+                        const struct kv_argument *object);
 /* The mark of the rights of its user. */
-uint64_t client_rights_mark(const struct client *client);
+uint64_t client_acl_hash(const struct client *client);
 
 /* No other connection of this process ever has the same. */
 uint64_t client_id(const struct client *client);
@@ -250,8 +249,8 @@ uint64_t client_request_number(const struct client *client);
 
 /* A number that the owner stores with the connection; 0 at first. (The node stores the number of
  * the last write's batch.) */
-uint64_t client_mark(const struct client *client);
-void client_set_mark(struct client *client, uint64_t mark);
+uint64_t client_cookie(const struct client *client);
+void client_set_cookie(struct client *client, uint64_t cookie);
 /* Another such number. (The node stores which of its parts has the connection's unanswered
  * requests.) */
 uint8_t client_holder(const struct client *client);

@@ -63,8 +63,8 @@ struct client {
     /* Since when it is on `stalled`, or until when it is delayed; at first: when it connected. */
     uint64_t stalled_ns;
 
-    const struct rights *rights; /* of its user; NULL: it may do everything */
-    uint64_t mark;
+    const struct acl *acl; /* of its user; NULL: it may do everything */
+    uint64_t cookie;
     uint8_t holder;
     uint8_t users_known; /* enum users_known */
 
@@ -131,7 +131,7 @@ struct clients {
     int spare_fd;              /* to refuse a connection when there is no other; -1: none */
 
     struct list_link all, runnable, starved, held, flush, unfinished, stalled, lingering, operators;
-    struct list_link delayed, shaking;
+    struct list_link delayed, handshaking;
     uint64_t shaken_ns; /* when the handshakes of the last turn ended */
     struct password_source password_sources[PASSWORD_SOURCES_MAX];
     bool memory_was_released; /* since `starved` was last tried */
@@ -142,8 +142,8 @@ struct clients {
     uint32_t operator_count, frozen_count;
 
     /* Pieces of the current answer, if it can only be sent as a whole. */
-    struct kv_reply pieces[TEXT_PIECES_MAX];
-    uint32_t piece_count;
+    struct kv_reply elements[TEXT_ELEMENTS_MAX];
+    uint32_t element_count;
 
     const struct client *parsing; /* the connection whose input is in use */
     uint64_t large_ns;            /* since when, if it has a large request; else 0 */
@@ -224,7 +224,7 @@ void client_leave_operators(struct client *client);
 uint64_t clients_memory(const struct clients *clients);
 /* Makes room for `size` bytes by closing other connections than `client`: first those with the
  * oldest unfinished requests, then the slowest readers. Returns false if that is not enough. */
-bool clients_make_room(struct clients *clients, const struct client *client, size_t size);
+bool clients_free_memory(struct clients *clients, const struct client *client, size_t size);
 void client_put_reply(struct client *client, const struct reply *reply);
 /* Adds bytes of a reply. Call client_queue_flush() after the last ones. */
 void client_put(struct client *client, const void *bytes, size_t size);
@@ -284,21 +284,21 @@ enum users_need {
     USERS_NEEDED, /* there, the request is refused */
 };
 /* Whether the client's requests have to wait for that. */
-bool client_may_have_lost_rights(const struct client *client);
+bool client_acl_may_be_stale(const struct client *client);
 /* Whether its certificate names no user, and its requests cannot say so to the leader: this node has
  * not applied feature level 5. It may be far behind, and know none of the users. */
 bool client_is_unproven_guest(const struct client *client);
 /* Whether the request may be carried out now. If not, `step` is set: STEP_DONE if it is refused. */
 bool client_await_users(struct client *client, enum users_need need, enum step *step);
 /* Takes the owner's answer to the question. `refusal`: NULL, or why there is none. */
-void client_hear_users(struct client *client, const struct reply *refusal);
+void client_on_users_known(struct client *client, const struct reply *refusal);
 
 /* -- acl_log.c --------------------------------------------------------------------------------- */
 
 /* Adds an entry to ACL LOG. `reason`: "auth", "command", "key" or "channel". `user` NULL: the
  * client's. */
-void session_note_denied(const struct client *client, const char *reason,
-                         const struct kv_argument *object, const struct kv_argument *user);
+void acl_log_add(const struct client *client, const char *reason, const struct kv_argument *object,
+                 const struct kv_argument *user);
 
 /* -- input.c ----------------------------------------------------------------------------------- */
 

@@ -44,8 +44,8 @@ static inline size_t encode_record(const struct kv_record *record, uint8_t *byte
     if (record->op == NULL || record->value_size <= ENCODE_SHORT_BYTES)
         return kv_record_encode(record, bytes);
     const struct kv_breath breath = breath_of(steps);
-    const bool is_proper = kv_op_check(record->op, &breath);
-    assert(is_proper && record->op->opcode < KV_OP_GET); /* otherwise no node could decode it */
+    const bool is_valid = kv_op_check(record->op, &breath);
+    assert(is_valid && record->op->opcode < KV_OP_GET); /* otherwise no node could decode it */
     const size_t front = kv_record_encode_front(record, bytes);
     encode_long_op(record->op, bytes + front, steps);
     return front + record->value_size;

@@ -39,16 +39,16 @@ static uint64_t reply_cost(const struct client *client, struct request *request)
 {
     const struct clients *clients = client->clients;
 
-    bool is_call = request->type == REQUEST_OP ||
-                   (request->type == REQUEST_WAIT && !kv_op_is_write(&request->op));
-    if ((!is_call && request->type != REQUEST_SCRIPT) ||
-        (is_call && kv_record_type_of(&request->op) != KV_RECORD_OP)) /* the answer is one line */
+    bool is_op = request->type == REQUEST_OP ||
+                 (request->type == REQUEST_WAIT && !kv_op_is_write(&request->op));
+    if ((!is_op && request->type != REQUEST_SCRIPT) ||
+        (is_op && kv_record_type_of(&request->op) != KV_RECORD_OP)) /* the answer is one line */
         return 0;
     if (clients->owner.value_size == NULL)
         return clients->limits.value_bytes + VALUE_REPLY_OVERHEAD;
     /* The owner keeps a copy of a read. */
     const bool is_long_read =
-        is_call && request->op.arguments_size > CLIENT_TURN_BYTES && !kv_op_is_write(&request->op);
+        is_op && request->op.arguments_size > CLIENT_TURN_BYTES && !kv_op_is_write(&request->op);
     return (uint64_t)clients->owner.value_size(clients->owner.context, client, request) +
            VALUE_REPLY_OVERHEAD + (is_long_read ? request->op.arguments_size : 0);
 }
@@ -174,7 +174,7 @@ static enum users_need need_of(const struct client *client, const struct request
 
     if (client_is_unproven_guest(client) && is_about_keys(request))
         return USERS_NEEDED;
-    if ((!is_snapshot && request->type != REQUEST_SCRIPTS) || !client_may_have_lost_rights(client))
+    if ((!is_snapshot && request->type != REQUEST_SCRIPTS) || !client_acl_may_be_stale(client))
         return USERS_NOT_NEEDED;
     return is_snapshot ? USERS_WANTED : USERS_NEEDED;
 }
@@ -199,12 +199,12 @@ static enum step offer(struct client *client, struct request *request)
     const struct clients *clients = client->clients;
     const bool is_text = client->session == NULL && !client_is_stream(client);
     struct kv_argument denied;
-    const char *why = is_text ? rights_check_text(client->rights, request, &denied) : NULL;
+    const char *why = is_text ? acl_check_text(client->acl, request, &denied) : NULL;
     struct reply refusal = { .type = REPLY_ERROR, .error = REPLY_REFUSED, .text = why };
     enum step step;
 
     if (why != NULL && input_may_answer(client))
-        session_note_denied(client, rights_reason(why), &denied, NULL);
+        acl_log_add(client, acl_denial_reason(why), &denied, NULL);
     if (why != NULL || !retries_allow(client, request, &refusal))
         return refuse(client, request, &refusal);
     /* The node at the other end of a stream has checked it, and may know the level sooner. */
@@ -242,7 +242,7 @@ enum step input_offer(struct client *client, const struct request *request)
         return ask_for_password(client, request);
     struct request offered = *request;
     if (!client_is_stream(client))
-        offered.rights = client_rights_mark(client);
+        offered.acl_hash = client_acl_hash(client);
     return offer(client, &offered);
 }
 
@@ -306,22 +306,23 @@ static enum step parse_text(struct client *client, const uint8_t *bytes, size_t 
 }
 
 /* Parses a request that another node passes on for its clients. That node has checked it. */
-static enum step parse_relayed(struct client *client, const uint8_t *bytes, size_t size,
-                               size_t *used)
+static enum step parse_forwarded(struct client *client, const uint8_t *bytes, size_t size,
+                                 size_t *used)
 {
     struct request request = { 0 };
     size_t needed;
 
-    switch (relay_decode_request(bytes, size, &request, &needed, &client->clients->owner.steps)) {
-    case RELAY_NEED_MORE:
+    switch (forward_codec_decode_request(bytes, size, &request, &needed,
+                                         &client->clients->owner.steps)) {
+    case FORWARD_CODEC_NEED_MORE:
         client->input_need = needed;
         return STEP_NEEDS;
-    case RELAY_BROKEN:
+    case FORWARD_CODEC_BROKEN:
         client->stream->taken++; /* otherwise it would be sent again */
         client_close_later(client, "another node has sent what is no request",
                            &client->clients->stats.malformed);
         return STEP_ENDS;
-    case RELAY_WHOLE:
+    case FORWARD_CODEC_WHOLE:
         break;
     }
     enum step step = input_offer(client, &request);
@@ -378,7 +379,7 @@ static enum step parse_one(struct client *client, const uint8_t *bytes, size_t s
             return step;
     }
     if (client_is_stream(client))
-        return parse_relayed(client, bytes, size, used);
+        return parse_forwarded(client, bytes, size, used);
     return client->session != NULL ? session_parse(client, bytes, size, used)
                                    : parse_text(client, bytes, size, used);
 }
@@ -475,7 +476,7 @@ static bool reserve(struct client *client, size_t size, size_t most)
     if (capacity > most && size <= most)
         capacity = most;
     const size_t growth = counted(client, capacity) - counted(client, client->input_capacity);
-    if (!clients_make_room(clients, client, growth)) {
+    if (!clients_free_memory(clients, client, growth)) {
         client_close_later(client, "memory for clients is used up (ClientMemoryBytes)",
                            &clients->stats.closed_memory);
         return false;

@@ -56,8 +56,8 @@ enum step session_parse(struct client *client, const uint8_t *bytes, size_t size
 /* Sends a reply of the node: an error, its status or its members. */
 void session_put_reply(struct client *client, const struct reply *reply);
 /* Send the store's reply to an op, element by element, and end it. */
-void session_tell(struct client *client, const struct kv_reply *answer);
-void session_end_told(struct client *client);
+void session_put_element(struct client *client, const struct kv_reply *answer);
+void session_end_reply(struct client *client);
 
 /* These make the automatic retries of client libraries safe (redis/retries.h), and ignore other
  * protocols. Call them before more is received, when the owner keeps a request, and before one is

@@ -24,7 +24,7 @@ void client_release_reserved(struct client *client, uint64_t bytes)
     client->clients->memory_was_released |= bytes > 0;
 }
 
-static bool has_room(const struct clients *clients, size_t size)
+static bool has_memory(const struct clients *clients, size_t size)
 {
     return size == 0 || clients_memory(clients) + size <= clients->memory_max;
 }
@@ -48,9 +48,9 @@ static struct client *oldest_stalled(const struct clients *clients, const struct
     return NULL;
 }
 
-bool clients_make_room(struct clients *clients, const struct client *client, size_t size)
+bool clients_free_memory(struct clients *clients, const struct client *client, size_t size)
 {
-    while (!has_room(clients, size)) {
+    while (!has_memory(clients, size)) {
         const char *why = "unfinished request, while memory for clients is used up";
         struct client *victim = oldest_unfinished(clients, client);
         if (victim == NULL) {
@@ -77,8 +77,8 @@ static void put_shared(struct client *client, const void *bytes, size_t size, st
     const size_t growth = output_growth(output, size);
     /* No other connection is closed for one that has half of the memory. */
     bool is_put = output->size > clients->memory_max / 2
-                      ? has_room(clients, growth)
-                      : clients_make_room(clients, client, growth);
+                      ? has_memory(clients, growth)
+                      : clients_free_memory(clients, client, growth);
     if (is_put && shared != NULL)
         is_put = output_lend(output, &clients->pool, bytes, size, shared);
     else if (is_put)
@@ -136,13 +136,13 @@ void client_put_value(struct client *client, const struct kv_reply *value)
     client_put(client, "\r\n", 2);
 }
 
-static void put_piece(struct client *client, const struct relay_piece *piece)
+static void put_element(struct client *client, const struct forward_codec_element *element)
 {
-    uint8_t head[RELAY_PIECE_SIZE];
+    uint8_t head[FORWARD_CODEC_ELEMENT_SIZE];
     struct kv_reply bytes;
 
     steps_add(&client->clients->owner.steps);
-    relay_encode_piece(piece, head, &bytes);
+    forward_codec_encode_element(element, head, &bytes);
     client_put(client, head, sizeof head);
     if (bytes.size > 0)
         client_put_bytes(client, &bytes);
@@ -156,22 +156,22 @@ static void close_unanswered(struct client *client)
 }
 
 /* Ends an answer in pieces. The node that gets them by a stream checks them for its client. */
-static void end_told(struct client *client, bool noreply)
+static void end_elements(struct client *client, bool noreply)
 {
     struct clients *clients = client->clients;
-    bool is_collected = clients->piece_count > 0;
+    bool is_collected = clients->element_count > 0;
 
-    clients->piece_count = 0;
+    clients->element_count = 0;
     if (is_collected) {
-        const struct reply reply = text_reply_of(clients->pieces);
+        const struct reply reply = text_reply_of(clients->elements);
         client_put_reply(client, &reply);
     } else if (client->session != NULL) {
         if (client->reply_balance != (noreply ? 0 : 1))
             close_unanswered(client);
         client->reply_balance = 0;
-        session_end_told(client);
+        session_end_reply(client);
     } else if (client_is_stream(client)) {
-        put_piece(client, &(struct relay_piece){ .kind = RELAY_END });
+        put_element(client, &(struct forward_codec_element){ .kind = FORWARD_CODEC_END });
         client_queue_flush(client);
     } else if (!noreply) {
         close_unanswered(client);
@@ -179,12 +179,12 @@ static void end_told(struct client *client, bool noreply)
 }
 
 /* `reply` NULL: the answer was told in pieces. */
-static void end_answer(struct client *client, bool noreply, const struct reply *reply)
+static void end_reply(struct client *client, bool noreply, const struct reply *reply)
 {
     if (client->users_known == USERS_ASKED)
-        client_hear_users(client, reply);
+        client_on_users_known(client, reply);
     else if (reply == NULL)
-        end_told(client, noreply);
+        end_elements(client, noreply);
     else if (client->session != NULL && client->reply_balance != 0)
         close_unanswered(client);
     else if (!noreply)
@@ -198,7 +198,8 @@ void client_put_reply(struct client *client, const struct reply *reply)
     if (client->is_closing)
         return;
     if (client_is_stream(client)) {
-        put_piece(client, &(struct relay_piece){ .kind = RELAY_REPLY, .reply = *reply });
+        put_element(client, &(struct forward_codec_element){ .kind = FORWARD_CODEC_REPLY,
+                                                             .reply = *reply });
     } else if (client->session != NULL) {
         session_put_reply(client, reply);
     } else if (text_has_lines(reply)) {
@@ -229,8 +230,8 @@ static void collect(void *context, const struct kv_reply *answer)
     struct client *client = context;
     struct clients *clients = client->clients;
 
-    if (client->is_open && !client->is_closing && clients->piece_count < TEXT_PIECES_MAX)
-        clients->pieces[clients->piece_count++] = fits(client, answer) ? *answer : too_large;
+    if (client->is_open && !client->is_closing && clients->element_count < TEXT_ELEMENTS_MAX)
+        clients->elements[clients->element_count++] = fits(client, answer) ? *answer : too_large;
 }
 
 /* How many answers the piece announces as its parts. */
@@ -250,7 +251,7 @@ static uint64_t parts_of(const struct kv_reply *answer)
     }
 }
 
-static void tell(void *context, const struct kv_reply *answer)
+static void on_element(void *context, const struct kv_reply *answer)
 {
     struct client *client = context;
 
@@ -259,24 +260,25 @@ static void tell(void *context, const struct kv_reply *answer)
     if (!fits(client, answer))
         answer = &too_large;
     if (client_is_stream(client)) {
-        put_piece(client, &(struct relay_piece){ .kind = RELAY_PIECE, .answer = *answer });
+        put_element(client, &(struct forward_codec_element){ .kind = FORWARD_CODEC_ELEMENT,
+                                                             .answer = *answer });
         return;
     }
     client->reply_balance += 1 - parts_of(answer);
-    session_tell(client, answer);
+    session_put_element(client, answer);
 }
 
 struct kv_listener client_listener(struct client *client)
 {
     bool is_text = client->session == NULL && !client_is_stream(client);
 
-    return (struct kv_listener){ .tell = is_text ? collect : tell, .context = client };
+    return (struct kv_listener){ .tell = is_text ? collect : on_element, .context = client };
 }
 
 void client_answer(struct client *client, const struct request *request, const struct reply *reply)
 {
     assert(client->is_open && client->outstanding == 0); /* or it would overtake others */
-    end_answer(client, request->noreply, reply);
+    end_reply(client, request->noreply, reply);
 }
 
 void client_complete(struct client *client, bool noreply, const struct reply *reply)
@@ -295,7 +297,7 @@ void client_complete(struct client *client, bool noreply, const struct reply *re
     client_release_reserved(client, client->reserved_bytes / outstanding);
     if (client->outstanding == 0)
         client->waits_for_all = false;
-    end_answer(client, noreply, reply);
+    end_reply(client, noreply, reply);
     if (client->is_ending)
         client_queue_flush(client);
     client_wake(client);
@@ -332,14 +334,14 @@ uint64_t client_request_number(const struct client *client)
     return client->request_number;
 }
 
-uint64_t client_mark(const struct client *client)
+uint64_t client_cookie(const struct client *client)
 {
-    return client->mark;
+    return client->cookie;
 }
 
-void client_set_mark(struct client *client, uint64_t mark)
+void client_set_cookie(struct client *client, uint64_t cookie)
 {
-    client->mark = mark;
+    client->cookie = cookie;
 }
 
 uint8_t client_holder(const struct client *client)

@@ -52,7 +52,7 @@ struct request {
     struct kv_op op;     /* its arguments are valid only during on_request() */
     struct kv_cost cost; /* of the call; `told` is 0 if it is not known (client.h, value_size) */
     /* The mark of the rights by which the client's node has allowed it (auth/acl.h). */
-    uint64_t rights;
+    uint64_t acl_hash;
     uint64_t term;    /* INDEX: the term of the node that asks; 0: unknown */
     uint64_t wait_ms; /* WAIT: at most so long; 0: for ever */
 

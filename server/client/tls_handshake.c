@@ -10,10 +10,10 @@
 
 /* An idle connection keeps its memory, and no room can be made of that. So all that speak TLS have up
  * to half of it. */
-static bool has_room(struct clients *clients, const struct client *client)
+static bool has_memory(struct clients *clients, const struct client *client)
 {
     return clients->tls_memory + MEMORY_BYTES <= clients->memory_max / 2 &&
-           clients_make_room(clients, client, MEMORY_BYTES);
+           clients_free_memory(clients, client, MEMORY_BYTES);
 }
 
 bool handshake_begin(struct client *client, const uint8_t *bytes, size_t size)
@@ -22,7 +22,7 @@ bool handshake_begin(struct client *client, const uint8_t *bytes, size_t size)
     struct buffer nothing = { 0 };
     struct tls *tls = NULL;
 
-    if (has_room(clients, client))
+    if (has_memory(clients, client))
         tls = tls_new(clients->limits.tls, client->source.fd, TLS_DIALLED, &nothing, bytes, size);
     if (tls != NULL)
         client->tls = calloc(1, sizeof *client->tls);
@@ -34,16 +34,16 @@ bool handshake_begin(struct client *client, const uint8_t *bytes, size_t size)
     }
     clients->stats.encrypted++;
     client->tls->tls = tls;
-    client->tls->is_shaking = client->is_readable = true;
+    client->tls->is_handshaking = client->is_readable = true;
     client_wake(client);
     return true;
 }
 
 void handshake_look(struct client *client)
 {
-    if (!client->tls->is_shaking || !tls_is_open(client->tls->tls))
+    if (!client->tls->is_handshaking || !tls_is_open(client->tls->tls))
         return;
-    client->tls->is_shaking = false;
+    client->tls->is_handshaking = false;
 }
 
 uint64_t handshakes_budget_ns(const struct clients *clients, uint64_t now_ns)

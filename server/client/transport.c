@@ -27,9 +27,9 @@ void *client_stream_context(const struct client *client)
 
 /* -- Encrypted sockets ------------------------------------------------------------------------- */
 
-bool transport_is_shaking(const struct client *client)
+bool transport_is_handshaking(const struct client *client)
 {
-    return client->tls != NULL && client->tls->is_shaking;
+    return client->tls != NULL && client->tls->is_handshaking;
 }
 
 bool transport_has_unsent(const struct client *client)
@@ -181,7 +181,7 @@ struct client *clients_open(struct clients *clients, const struct clients_stream
     made->ways = *stream;
     client->stream = made;
     client->has_protocol = client->is_trusted = true;
-    client->rights = NULL; /* each request has a mark of its own */
+    client->acl = NULL; /* each request has a mark of its own */
     return client;
 }
 

@@ -32,7 +32,7 @@ struct stream {
 struct encryption {
     struct tls *tls;
     size_t unsent, memory; /* as counted in those of all clients */
-    bool is_shaking;       /* the handshake is not over */
+    bool is_handshaking;   /* the handshake is not over */
 };
 
 /* Like the functions of os.h on the client's socket, or those of tls.h. */
@@ -46,7 +46,7 @@ bool transport_end(struct client *client);
  * for the same from us, and its socket tells nothing. Only for one that is readable, and stays so. */
 bool transport_has_ended(struct client *client);
 /* Whether its TLS handshake is not over. */
-bool transport_is_shaking(const struct client *client);
+bool transport_is_handshaking(const struct client *client);
 /* Whether encrypted bytes wait for the socket. */
 bool transport_has_unsent(const struct client *client);
 /* It will be closed at the end of the turn, so what it holds counts no more. */

@@ -4,42 +4,42 @@
 
 #include "server/client/connection.h"
 
-static uint32_t mark_of(const struct rights *rights)
+static uint32_t hash_of(const struct acl *acl)
 {
-    return rights == NULL ? RIGHTS_MARK_OPEN : rights->mark;
+    return acl == NULL ? ACL_HASH_OPEN : acl->hash;
 }
 
 /* Before there can be users, requests have no mark. Nodes of the previous release refuse a proof. */
-uint64_t client_rights_mark(const struct client *client)
+uint64_t client_acl_hash(const struct client *client)
 {
     const uint32_t level = client->clients->level;
 
     if (level < ENTRY_LEVEL_DATABASES)
-        return RIGHTS_MARK_OPEN;
-    return mark_of(client->rights) | (level < ENTRY_LEVEL_0_3 ? 0 : (uint64_t)client->proof << 32);
+        return ACL_HASH_OPEN;
+    return hash_of(client->acl) | (level < ENTRY_LEVEL_0_3 ? 0 : (uint64_t)client->proof << 32);
 }
 
 const char *client_user(const struct client *client)
 {
-    return client->rights == NULL ? KV_DEFAULT_USER : client->rights->name;
+    return client->acl == NULL ? KV_DEFAULT_USER : client->acl->name;
 }
 
-bool clients_have_rights(const struct clients *clients, uint64_t mark, const struct rights **rights)
+bool clients_have_acl(const struct clients *clients, uint64_t hash, const struct acl **acl)
 {
-    return users_have(&clients->users, mark, rights);
+    return users_have(&clients->users, hash, acl);
 }
 
 /* -- Changes that this node may not know yet --------------------------------------------------- */
 
 /* A cluster without users is spared the question. */
-bool client_may_have_lost_rights(const struct client *client)
+bool client_acl_may_be_stale(const struct client *client)
 {
-    return client->clients->users.count > 0 && client->rights != &rights_of_file;
+    return client->clients->users.count > 0 && client->acl != &acl_of_password_file;
 }
 
 bool client_is_unproven_guest(const struct client *client)
 {
-    return client->proof == RIGHTS_PROOF_GUEST && client->clients->level < ENTRY_LEVEL_0_3;
+    return client->proof == ACL_PROOF_GUEST && client->clients->level < ENTRY_LEVEL_0_3;
 }
 
 /* A read that says nothing. */
@@ -64,7 +64,7 @@ static enum step ask(struct client *client)
     return input_may_answer(client) ? STEP_NEXT_TURN : STEP_WAITS;
 }
 
-void client_hear_users(struct client *client, const struct reply *refusal)
+void client_on_users_known(struct client *client, const struct reply *refusal)
 {
     struct clients *clients = client->clients;
 
@@ -107,9 +107,9 @@ static void close_at_once(struct client *client, const char *why)
 /* Who may no longer log in is logged out. Who waits for an element or a message may have lost the
  * right to it: the client asks again, if it may. Between MULTI and EXEC stand commands that nobody
  * would check again. */
-static void change_rights(struct client *client)
+static void on_acl_change(struct client *client)
 {
-    if (client->rights == &rights_of_nobody) {
+    if (client->acl == &acl_of_nobody) {
         if (client->is_blocked)
             close_at_once(client, "its user may no longer log in");
         else
@@ -124,37 +124,37 @@ static void change_rights(struct client *client)
 
 /* Who is in by a password that is none any more is logged out too: perhaps it was given to a node
  * that did not know of the change yet. So is who needed none. */
-static const struct rights *find_rights(const struct client *client)
+static const struct acl *find_acl(const struct client *client)
 {
     const struct users *users = &client->clients->users;
     const char *text = client_user(client);
     const struct kv_argument name = { (const uint8_t *)text, (uint32_t)strlen(text) };
-    const struct rights *rights = users_find(users, &name);
+    const struct acl *acl = users_find(users, &name);
 
-    if (rights == NULL && !rights_is_default(&name))
-        return &rights_of_nobody;
-    return users_let_in(users, rights, client->proof) ? rights : &rights_of_nobody;
+    if (acl == NULL && !acl_is_default_user(&name))
+        return &acl_of_nobody;
+    return users_let_in(users, acl, client->proof) ? acl : &acl_of_nobody;
 }
 
 static void look_up_again(struct client *client)
 {
-    const uint32_t before = mark_of(client->rights);
+    const uint32_t before = hash_of(client->acl);
 
-    if (client->rights == &rights_of_file || client_is_stream(client))
+    if (client->acl == &acl_of_password_file || client_is_stream(client))
         return;
     if (!client->is_trusted) {
         client_begin_login(client); /* its certificate may name a new user */
         return;
     }
-    if (client->proof == RIGHTS_PROOF_GUEST) {
+    if (client->proof == ACL_PROOF_GUEST) {
         client_begin_login(client);
         if (!client->is_trusted)
-            client->rights = &rights_of_nobody;
+            client->acl = &acl_of_nobody;
     } else {
-        client->rights = find_rights(client);
+        client->acl = find_acl(client);
     }
-    if (client->rights != NULL && !rights_include(client->rights, before))
-        change_rights(client);
+    if (client->acl != NULL && !acl_includes(client->acl, before))
+        on_acl_change(client);
 }
 
 void clients_change_users(struct clients *clients, const struct kv *kv)
@@ -167,7 +167,7 @@ void clients_change_users(struct clients *clients, const struct kv *kv)
         if (CONTAINER_OF(at, struct client, in_all)->is_open)
             look_up_again(CONTAINER_OF(at, struct client, in_all));
         else
-            CONTAINER_OF(at, struct client, in_all)->rights = &rights_of_nobody;
+            CONTAINER_OF(at, struct client, in_all)->acl = &acl_of_nobody;
     }
     users_release(&before);
 }

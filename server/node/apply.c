@@ -25,7 +25,7 @@ static void on_event(void *context, const struct kv_event *event)
 
     if (event->type != 'n' && event->type != '\0') /* another event follows; or nothing to read */
         node_key_changed(node, event->database, &event->key);
-    clients_tell_event(node->clients, event);
+    clients_notify_keyspace_event(node->clients, event);
 }
 
 static void on_swap(void *context)
@@ -306,7 +306,7 @@ static void note_most(uint64_t *most, uint64_t now)
  * wait for the next turn. */
 static bool tell_messages(struct node *node, uint64_t *told)
 {
-    return node->clients == NULL || clients_tell_messages(node->clients, told);
+    return node->clients == NULL || clients_deliver_messages(node->clients, told);
 }
 
 bool node_apply(struct node *node)

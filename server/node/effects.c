@@ -165,7 +165,7 @@ static void note_leader(struct node *node)
     node->peer_refusal = FRAME_ACCEPTED;
     node->leaderless = (struct node_leaderless){ 0 };
     if (node_leader_address(node) != NULL)
-        clients_tell_leader(node->clients, node_leader_address(node));
+        clients_announce_leader(node->clients, node_leader_address(node));
     if (raft->leader != raft->id)
         logger_write(&node->logger, LOGGER_INFO, "follows", "leader=%" PRIu32 " term=%" PRIu64,
                      raft->leader, raft->term);

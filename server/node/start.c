@@ -120,7 +120,7 @@ static int start_clients(struct node *node, struct error *error)
     struct clients_owner owner = { .context = node,
                                    .on_request = node_on_request,
                                    .value_size = node_value_size,
-                                   .add_audience = node_add_audience,
+                                   .add_subscriber_counts = node_add_audience,
                                    .on_unblock = node_on_unblock,
                                    .on_note = on_client_note,
                                    .steps = node->steps };

@@ -9,13 +9,14 @@
 
 void answer_put(struct buffer *answer, const struct kv_reply *piece)
 {
-    const struct relay_piece relayed = { .kind = RELAY_PIECE, .answer = *piece };
+    const struct forward_codec_element relayed = { .kind = FORWARD_CODEC_ELEMENT,
+                                                   .answer = *piece };
     struct kv_reply bytes;
 
-    if (!buffer_reserve(answer, RELAY_PIECE_SIZE + (size_t)piece->size))
+    if (!buffer_reserve(answer, FORWARD_CODEC_ELEMENT_SIZE + (size_t)piece->size))
         abort();
-    relay_encode_piece(&relayed, buffer_end(answer), &bytes);
-    buffer_added(answer, RELAY_PIECE_SIZE);
+    forward_codec_encode_element(&relayed, buffer_end(answer), &bytes);
+    buffer_added(answer, FORWARD_CODEC_ELEMENT_SIZE);
     buffer_add(answer, bytes.bytes, bytes.size);
 }
 
@@ -32,11 +33,11 @@ void answer_put_error(struct buffer *answer, const char *text)
 
 size_t answer_piece(const uint8_t *bytes, size_t size, struct kv_reply *piece)
 {
-    struct relay_piece relayed;
+    struct forward_codec_element relayed;
     size_t taken;
 
-    enum relay_status status = relay_decode_piece(bytes, size, &relayed, &taken);
-    assert(status == RELAY_WHOLE); /* answer_put() has encoded it */
+    enum forward_codec_status status = forward_codec_decode_element(bytes, size, &relayed, &taken);
+    assert(status == FORWARD_CODEC_WHOLE); /* answer_put() has encoded it */
     (void)status;
     *piece = relayed.answer;
     return taken;

@@ -20,14 +20,15 @@ static void touch(const void *bytes, size_t size)
         (void)at[i];
 }
 
-static enum relay_status take_request(const uint8_t *bytes, size_t size, size_t *needed)
+static enum forward_codec_status take_request(const uint8_t *bytes, size_t size, size_t *needed)
 {
     struct request request;
     struct kv_argument argument;
     size_t offset = 0;
-    enum relay_status status = relay_decode_request(bytes, size, &request, needed, NULL);
+    enum forward_codec_status status =
+        forward_codec_decode_request(bytes, size, &request, needed, NULL);
 
-    if (status != RELAY_WHOLE)
+    if (status != FORWARD_CODEC_WHOLE)
         return status;
     assert(request.type != REQUEST_OP || kv_op_is_valid(&request.op));
     while (kv_op_next(&request.op, &offset, &argument))
@@ -35,15 +36,15 @@ static enum relay_status take_request(const uint8_t *bytes, size_t size, size_t 
     return status;
 }
 
-static enum relay_status take_piece(const uint8_t *bytes, size_t size, size_t *needed)
+static enum forward_codec_status take_piece(const uint8_t *bytes, size_t size, size_t *needed)
 {
-    struct relay_piece piece = { 0 };
-    enum relay_status status = relay_decode_piece(bytes, size, &piece, needed);
+    struct forward_codec_element piece = { 0 };
+    enum forward_codec_status status = forward_codec_decode_element(bytes, size, &piece, needed);
 
-    if (status != RELAY_WHOLE)
+    if (status != FORWARD_CODEC_WHOLE)
         return status;
     touch(piece.answer.bytes, piece.answer.size);
-    if (piece.kind == RELAY_REPLY && piece.reply.text != NULL)
+    if (piece.kind == FORWARD_CODEC_REPLY && piece.reply.text != NULL)
         touch(piece.reply.text, strlen(piece.reply.text) + 1);
     return status;
 }
@@ -53,14 +54,14 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
     if (size == 0)
         return 0;
     bool is_request = data[0] % 2 == 0;
-    enum relay_status status = RELAY_WHOLE;
+    enum forward_codec_status status = FORWARD_CODEC_WHOLE;
     size_t needed;
 
-    for (data++, size--; status == RELAY_WHOLE; data += needed, size -= needed) {
+    for (data++, size--; status == FORWARD_CODEC_WHOLE; data += needed, size -= needed) {
         status = is_request ? take_request(data, size, &needed) : take_piece(data, size, &needed);
-        if (status == RELAY_NEED_MORE)
+        if (status == FORWARD_CODEC_NEED_MORE)
             assert(needed > size);
-        if (status != RELAY_WHOLE)
+        if (status != FORWARD_CODEC_WHOLE)
             return 0;
         assert(needed > 0 && needed <= size);
     }
@@ -74,14 +75,14 @@ size_t fuzz_input(uint64_t *state, uint8_t *bytes)
 
     for (size_t i = 0; i < size; i++)
         bytes[i] = fuzz_random(state) % 4 == 0 ? (uint8_t)fuzz_random(state) : 0;
-    if (size > 1 + RELAY_REQUEST_SIZE && bytes[0] % 2 == 0) {
+    if (size > 1 + FORWARD_CODEC_REQUEST_SIZE && bytes[0] % 2 == 0) {
         uint32_t call_size = (uint32_t)(size % 99);
-        memset(bytes + 1, 0, RELAY_REQUEST_SIZE);
-        store_u32(bytes + 1, RELAY_REQUEST_SIZE + call_size);
+        memset(bytes + 1, 0, FORWARD_CODEC_REQUEST_SIZE);
+        store_u32(bytes + 1, FORWARD_CODEC_REQUEST_SIZE + call_size);
         bytes[5] = (uint8_t)(14 + fuzz_random(state) % 6);
         store_u32(bytes + 9, call_size);
-    } else if (size > 1 + RELAY_PIECE_SIZE) {
-        bytes[1] %= RELAY_REPLY + 2;
+    } else if (size > 1 + FORWARD_CODEC_ELEMENT_SIZE) {
+        bytes[1] %= FORWARD_CODEC_REPLY + 2;
         bytes[2] %= 10;
         bytes[3] %= 12;
         store_u32(bytes + 5, (uint32_t)(fuzz_random(state) % size));

@@ -315,7 +315,7 @@ static void turn_until(struct world *world, uint64_t deadline_ns, bool busy)
     if (world->manner == NEXT_TURN)
         complete(world, SIZE_MAX);
     uint64_t steps = 0;
-    world->has_told_all = clients_tell_messages(world->clients, &steps);
+    world->has_told_all = clients_deliver_messages(world->clients, &steps);
     reactor_dispatch(world->reactor, REACTOR_CLIENT);
     clients_turn(world->clients, world->still_ns != 0 ? world->still_ns : now_ns);
     struct clients_stats stats;
@@ -894,10 +894,10 @@ START_TEST(a_mark_stays_with_its_connection)
     peer_say(&peer, "get a\r\n", 7);
     await_requests(&world, &peer, 1);
     struct client *client = world.pending[world.pending_first].client;
-    ck_assert_uint_eq(client_mark(client), 0);
+    ck_assert_uint_eq(client_cookie(client), 0);
     ck_assert_uint_eq(client_outstanding(client), 1);
-    client_set_mark(client, 42);
-    ck_assert_uint_eq(client_mark(client), 42);
+    client_set_cookie(client, 42);
+    ck_assert_uint_eq(client_cookie(client), 42);
 }
 END_TEST
 
@@ -1969,14 +1969,14 @@ START_TEST(who_listens_to_a_sentinel_hears_of_the_next_leader)
     world_init(&world, &usual);
     peer_open(&world, &two);
     peer_open(&world, &three);
-    clients_tell_leader(world.clients, "a 1");
+    clients_announce_leader(world.clients, "a 1");
     expect_talk(&world, &two, "ping\r\nsubscribe +switch-master\r\n",
                 "+PONG\r\n*3\r\n$9\r\nsubscribe\r\n$14\r\n+switch-master\r\n:1\r\n");
     peer_say(&three, "hello 3\r\npsubscribe [-+]s*\r\n", 28);
     settle(&world, &three);
     two.in_size = three.in_size = 0;
-    clients_tell_leader(world.clients, "a 1"); /* again: no news */
-    clients_tell_leader(world.clients, "b 2");
+    clients_announce_leader(world.clients, "a 1"); /* again: no news */
+    clients_announce_leader(world.clients, "b 2");
     settle(&world, &two);
     settle(&world, &three);
     expect_in(&two, "*3\r\n$7\r\nmessage\r\n$14\r\n+switch-master\r\n$16\r\nmymaster a 1 b 2\r\n");
@@ -1985,7 +1985,7 @@ START_TEST(who_listens_to_a_sentinel_hears_of_the_next_leader)
     expect_talk(&world, &three, "get a\r\n", "$1\r\na\r\n"); /* in RESP 3 it may do anything */
     peer_close(&two);                                        /* those who have gone are forgotten */
     settle(&world, &three);
-    clients_tell_leader(world.clients, "a 1");
+    clients_announce_leader(world.clients, "a 1");
     peer_close(&three);
 }
 END_TEST
@@ -2066,7 +2066,7 @@ START_TEST(many_messages_are_told_in_several_turns)
 {
     static const char join[] = "*2\r\n$9\r\nsubscribe\r\n$4\r\nnews\r\n";
     static const char joined[] = "*3\r\n$9\r\nsubscribe\r\n$4\r\nnews\r\n:1\r\n";
-    const int last = 4 * CLIENTS_TELL_STEPS_MAX;
+    const int last = 4 * CLIENTS_DELIVER_STEPS_MAX;
     struct peer peers[6];
     world_init(&world, &usual);
     for (int i = 0; i < 5; i++) {
@@ -2105,7 +2105,7 @@ END_TEST
 /* Even if none matches. To compare one costs less than to tell a message. */
 START_TEST(a_message_is_compared_with_many_patterns_in_several_turns)
 {
-    enum { PATTERNS = 16 * CLIENTS_TELL_STEPS_MAX };
+    enum { PATTERNS = 16 * CLIENTS_DELIVER_STEPS_MAX };
     static char join[32 + 12 * PATTERNS];
     size_t size = (size_t)sprintf(join, "*%d\r\n$10\r\npsubscribe\r\n", PATTERNS + 1);
     size_t answers = 0;
@@ -2545,7 +2545,7 @@ static uint32_t change_by_all(struct kv *kv, const char *name, const char *words
     for (int size; sscanf(words, "%65s%n", word, &size) == 1; words += size)
         change_user(kv, name, word);
     const struct kv_argument user = { (const uint8_t *)name, (uint32_t)strlen(name) };
-    return users_find(&world.clients->users, &user)->mark;
+    return users_find(&world.clients->users, &user)->hash;
 }
 
 #define HASH_1 "11111111" EIGHT("0000000")
@@ -2577,7 +2577,7 @@ static const struct {
     { "~a", "resetkeys", false },
     { "&a", "resetchannels", false },
     { "+get", EIGHT("on on "), true },
-    { "+get", EIGHT("on on ") "on", false }, /* RIGHTS_EARLIER_MAX */
+    { "+get", EIGHT("on on ") "on", false }, /* ACL_EARLIER_MAX */
 };
 
 START_TEST(only_a_loss_refuses_a_request_that_is_under_way)
@@ -2585,15 +2585,15 @@ START_TEST(only_a_loss_refuses_a_request_that_is_under_way)
     struct counting counting = { .fill = 0xa5 };
     const struct kv_allocator allocator = counting_allocator(&counting);
     struct kv *kv = kv_new(&allocator, (const uint8_t *)"sixteen byte key");
-    const struct rights *rights;
+    const struct acl *rights;
     world_init(&world, &usual);
     (void)change_by_all(kv, "w", "on #" HASH_1);
     const uint64_t mark = change_by_all(kv, "w", changes_under_way[_i].before);
     (void)change_by_all(kv, "w", changes_under_way[_i].change);
-    ck_assert_msg(clients_have_rights(world.clients, mark | UINT64_C(0x11111111) << 32, &rights) ==
+    ck_assert_msg(clients_have_acl(world.clients, mark | UINT64_C(0x11111111) << 32, &rights) ==
                       changes_under_way[_i].is_carried_out,
                   "%s, then %s", changes_under_way[_i].before, changes_under_way[_i].change);
-    ck_assert_int_eq(clients_have_rights(world.clients, mark, &rights), /* without a proof */
+    ck_assert_int_eq(clients_have_acl(world.clients, mark, &rights), /* without a proof */
                      strcmp(changes_under_way[_i].change, "nopass") == 0);
     world_release(&world);
     kv_free(kv);
@@ -2606,17 +2606,15 @@ START_TEST(a_certificate_of_no_user_counts_only_while_there_are_none)
     struct counting counting = { .fill = 0xa5 };
     const struct kv_allocator allocator = counting_allocator(&counting);
     struct kv *kv = kv_new(&allocator, (const uint8_t *)"sixteen byte key");
-    const uint64_t guest = (uint64_t)RIGHTS_PROOF_GUEST << 32,
-                   plain = (uint64_t)RIGHTS_PROOF_NONE << 32;
-    const struct rights *rights;
+    const uint64_t guest = (uint64_t)ACL_PROOF_GUEST << 32, plain = (uint64_t)ACL_PROOF_NONE << 32;
+    const struct acl *rights;
     world_init(&world, &usual);
-    ck_assert(clients_have_rights(world.clients, guest, &rights));
+    ck_assert(clients_have_acl(world.clients, guest, &rights));
     for (int i = 0; i < 2; i++) {
         change_user(kv, i == 0 ? "reader" : KV_DEFAULT_USER, "on");
-        ck_assert(!clients_have_rights(world.clients, guest, &rights));
-        ck_assert(clients_have_rights(world.clients, plain, &rights));
-        ck_assert(
-            clients_have_rights(world.clients, RIGHTS_MARK_OPEN, &rights)); /* of a new node */
+        ck_assert(!clients_have_acl(world.clients, guest, &rights));
+        ck_assert(clients_have_acl(world.clients, plain, &rights));
+        ck_assert(clients_have_acl(world.clients, ACL_HASH_OPEN, &rights)); /* of a new node */
     }
     world_release(&world);
     kv_free(kv);
@@ -2630,7 +2628,7 @@ START_TEST(a_node_that_cannot_name_a_guest_to_the_leader_catches_up_first)
     clients_set_level(world.clients, _i == 0 ? 0 : ENTRY_LEVEL_KNOWN, 0);
     peer_open(&world, &peer);
     expect_talk(&world, &peer, "ping\r\n", "+PONG\r\n");
-    CONTAINER_OF(world.clients->all.next, struct client, in_all)->proof = RIGHTS_PROOF_GUEST;
+    CONTAINER_OF(world.clients->all.next, struct client, in_all)->proof = ACL_PROOF_GUEST;
     world.manner = WHEN_TOLD;
     peer_say(&peer, "get a\r\n", 7);
     settle(&world, &peer);
@@ -2973,9 +2971,9 @@ START_TEST(before_there_can_be_users_requests_have_no_mark)
     peer_open(&world, &peer);
     expect_talk(&world, &peer, "auth secret\r\n", "OK\r\n");
     const struct client *client = CONTAINER_OF(world.clients->all.next, struct client, in_all);
-    ck_assert_uint_eq(client_rights_mark(client), RIGHTS_MARK_OPEN);
+    ck_assert_uint_eq(client_acl_hash(client), ACL_HASH_OPEN);
     clients_set_level(world.clients, ENTRY_LEVEL_KNOWN, 0);
-    ck_assert_uint_eq(client_rights_mark(client), RIGHTS_MARK_FILE);
+    ck_assert_uint_eq(client_acl_hash(client), ACL_HASH_FILE);
     peer_close(&peer);
     world_release(&world);
     unlink(file);

@@ -39,8 +39,8 @@ static const struct request requests[] = {
     { .noreply = true, .op = { KV_OP_SET, TWO("\0\r\n \xff", "\0") } },
     { .op = { KV_OP_CAS, .numbers = { 0, 0x1122334455667788 }, TWO("k", "v") } },
     { .may_be_held = true, .op = { KV_OP_DEL, ONE("k") } },
-    { .rights = 77, .op = { KV_OP_GET, ONE("k") } },
-    { .rights = 0x1122334455667788, .op = { KV_OP_GET, ONE("k") } },
+    { .acl_hash = 77, .op = { KV_OP_GET, ONE("k") } },
+    { .acl_hash = 0x1122334455667788, .op = { KV_OP_GET, ONE("k") } },
     { .op = { KV_OP_SET, KV_IF_ABSENT, 99, TWO("k", "v") } },
     { .op = { KV_OP_DEL, TWO("k", "l") } },
     { .op = { KV_OP_INCRBY, .numbers = { -7 }, ONE("key") } },
@@ -60,7 +60,7 @@ static void check_same(const struct request *got, const struct request *expected
     ck_assert_int_eq(got->may_be_held, expected->noreply || expected->may_be_held);
     ck_assert(!got->noreply); /* each is answered, or nobody knew which answer is whose */
     ck_assert_uint_eq(got->term, expected->term);
-    ck_assert_uint_eq(got->rights, expected->rights);
+    ck_assert_uint_eq(got->acl_hash, expected->acl_hash);
     ck_assert_int_eq(got->op.opcode, expected->op.opcode);
     ck_assert_int_eq(got->op.options, expected->op.options);
     ck_assert_int_eq(got->op.numbers[0], expected->op.numbers[0]);
@@ -75,9 +75,9 @@ static void check_same(const struct request *got, const struct request *expected
 
 static size_t encode(int i, uint8_t *bytes)
 {
-    const struct relay_request made = relay_make_request(&requests[i]);
+    const struct forward_codec_request made = forward_codec_make_request(&requests[i]);
 
-    relay_encode_request(&made, bytes, NULL);
+    forward_codec_encode_request(&made, bytes, NULL);
     return made.size;
 }
 
@@ -90,15 +90,16 @@ START_TEST(a_request_arrives_wherever_it_is_cut)
 
     memset(bytes + size, 0x5a, 8); /* the next one */
     for (size_t cut = 0; cut < size; cut++) {
-        ck_assert_int_eq(relay_decode_request(exactly(bytes, cut), cut, &got, &needed, NULL),
-                         RELAY_NEED_MORE);
+        ck_assert_int_eq(
+            forward_codec_decode_request(exactly(bytes, cut), cut, &got, &needed, NULL),
+            FORWARD_CODEC_NEED_MORE);
         ck_assert_uint_gt(needed, cut);
         ck_assert_uint_le(needed, size);
     }
     for (size_t more = 0; more <= 8; more += 8) {
-        ck_assert_int_eq(
-            relay_decode_request(exactly(bytes, size + more), size + more, &got, &needed, NULL),
-            RELAY_WHOLE);
+        ck_assert_int_eq(forward_codec_decode_request(exactly(bytes, size + more), size + more,
+                                                      &got, &needed, NULL),
+                         FORWARD_CODEC_WHOLE);
         ck_assert_uint_eq(needed, size);
         check_same(&got, &requests[_i]);
     }
@@ -117,10 +118,10 @@ START_TEST(the_longest_value_arrives)
         struct request request = { .op = { .opcode = KV_OP_SET } };
         kv_op_add(&request.op, (const uint8_t *)"k", 1);
         kv_op_add(&request.op, value, KV_VALUE_SIZE_MAX + more);
-        const struct relay_request made = relay_make_request(&request);
-        relay_encode_request(&made, bytes, NULL);
-        ck_assert_int_eq(relay_decode_request(bytes, made.size, &got, &needed, NULL),
-                         more == 0 ? RELAY_WHOLE : RELAY_BROKEN);
+        const struct forward_codec_request made = forward_codec_make_request(&request);
+        forward_codec_encode_request(&made, bytes, NULL);
+        ck_assert_int_eq(forward_codec_decode_request(bytes, made.size, &got, &needed, NULL),
+                         more == 0 ? FORWARD_CODEC_WHOLE : FORWARD_CODEC_BROKEN);
     }
     free(value);
     free(bytes);
@@ -146,11 +147,13 @@ START_TEST(what_is_no_request_is_refused_by_its_head)
     size_t needed;
 
     (void)encode(0, bytes);
-    ck_assert_int_eq(relay_decode_request(bytes, RELAY_REQUEST_SIZE, &got, &needed, NULL),
-                     RELAY_NEED_MORE);
+    ck_assert_int_eq(
+        forward_codec_decode_request(bytes, FORWARD_CODEC_REQUEST_SIZE, &got, &needed, NULL),
+        FORWARD_CODEC_NEED_MORE);
     bytes[bad_requests[_i].at] = bad_requests[_i].byte;
-    ck_assert_msg(relay_decode_request(exactly(bytes, RELAY_REQUEST_SIZE), RELAY_REQUEST_SIZE, &got,
-                                       &needed, NULL) == RELAY_BROKEN,
+    ck_assert_msg(forward_codec_decode_request(exactly(bytes, FORWARD_CODEC_REQUEST_SIZE),
+                                               FORWARD_CODEC_REQUEST_SIZE, &got, &needed,
+                                               NULL) == FORWARD_CODEC_BROKEN,
                   "%s", bad_requests[_i].name);
 }
 END_TEST
@@ -159,7 +162,7 @@ static const struct {
     const char *name;
     size_t at;
 } bad_calls[] = {
-    { "an opcode that no store knows", RELAY_REQUEST_SIZE + 1 },
+    { "an opcode that no store knows", FORWARD_CODEC_REQUEST_SIZE + 1 },
     { "an identity", 16 },
     { "an identity too", 27 },
 };
@@ -171,55 +174,59 @@ START_TEST(what_is_no_call_is_refused)
     size_t needed, size = encode(0, bytes);
 
     bytes[bad_calls[_i].at] = 0x77;
-    ck_assert_msg(relay_decode_request(bytes, size, &got, &needed, NULL) == RELAY_BROKEN, "%s",
-                  bad_calls[_i].name);
+    ck_assert_msg(forward_codec_decode_request(bytes, size, &got, &needed, NULL) ==
+                      FORWARD_CODEC_BROKEN,
+                  "%s", bad_calls[_i].name);
 }
 END_TEST
 
 /* -- Answers --------------------------------------------------------------------------------------- */
 
-static const struct relay_piece pieces[] = {
-    { .kind = RELAY_PIECE, .answer = { .type = KV_REPLY_OK, .number = 5 } },
-    { .kind = RELAY_PIECE, .answer = { .type = KV_REPLY_NUMBER, .number = INT64_MIN } },
-    { .kind = RELAY_PIECE,
+static const struct forward_codec_element pieces[] = {
+    { .kind = FORWARD_CODEC_ELEMENT, .answer = { .type = KV_REPLY_OK, .number = 5 } },
+    { .kind = FORWARD_CODEC_ELEMENT, .answer = { .type = KV_REPLY_NUMBER, .number = INT64_MIN } },
+    { .kind = FORWARD_CODEC_ELEMENT,
       .answer = { .type = KV_REPLY_BYTES, .bytes = (const uint8_t *)"a\0b", .size = 3 } },
-    { .kind = RELAY_PIECE,
+    { .kind = FORWARD_CODEC_ELEMENT,
       .answer = { .type = KV_REPLY_ERROR, .error = KV_OTHER_VERSION, .number = 9 } },
-    { .kind = RELAY_PIECE,
+    { .kind = FORWARD_CODEC_ELEMENT,
       .answer = { .type = KV_REPLY_ERROR_TEXT, .bytes = (const uint8_t *)"ERR", .size = 3 } },
-    { .kind = RELAY_PIECE, .answer = { .type = KV_REPLY_ARRAY, .form = KV_FORM_SET, .number = 2 } },
-    { .kind = RELAY_PIECE,
+    { .kind = FORWARD_CODEC_ELEMENT,
+      .answer = { .type = KV_REPLY_ARRAY, .form = KV_FORM_SET, .number = 2 } },
+    { .kind = FORWARD_CODEC_ELEMENT,
       .answer = { .type = KV_REPLY_NUMBER, .form = KV_FORM_VERSION, .number = 2 } },
-    { .kind = RELAY_END },
-    { .kind = RELAY_REPLY, .reply = { .type = REPLY_ERROR, .error = REPLY_TIMEOUT, .version = 8 } },
-    { .kind = RELAY_REPLY,
+    { .kind = FORWARD_CODEC_END },
+    { .kind = FORWARD_CODEC_REPLY,
+      .reply = { .type = REPLY_ERROR, .error = REPLY_TIMEOUT, .version = 8 } },
+    { .kind = FORWARD_CODEC_REPLY,
       .reply = { .type = REPLY_ERROR, .error = REPLY_BUSY, .text = "too much waits" } },
 };
 #define PIECE_COUNT ((int)(sizeof pieces / sizeof pieces[0]))
 
-static size_t encode_piece(const struct relay_piece *piece, uint8_t *bytes)
+static size_t encode_piece(const struct forward_codec_element *piece, uint8_t *bytes)
 {
     struct kv_reply more;
 
-    relay_encode_piece(piece, bytes, &more);
+    forward_codec_encode_element(piece, bytes, &more);
     if (more.size > 0)
-        memcpy(bytes + RELAY_PIECE_SIZE, more.bytes, more.size);
-    return RELAY_PIECE_SIZE + more.size;
+        memcpy(bytes + FORWARD_CODEC_ELEMENT_SIZE, more.bytes, more.size);
+    return FORWARD_CODEC_ELEMENT_SIZE + more.size;
 }
 
 START_TEST(an_answer_arrives_wherever_it_is_cut)
 {
     uint8_t bytes[BYTES_MAX], again[BYTES_MAX];
-    struct relay_piece got = { 0 };
+    struct forward_codec_element got = { 0 };
     size_t needed, size = encode_piece(&pieces[_i], bytes);
 
     for (size_t cut = 0; cut < size; cut++) {
-        ck_assert_int_eq(relay_decode_piece(exactly(bytes, cut), cut, &got, &needed),
-                         RELAY_NEED_MORE);
+        ck_assert_int_eq(forward_codec_decode_element(exactly(bytes, cut), cut, &got, &needed),
+                         FORWARD_CODEC_NEED_MORE);
         ck_assert_uint_gt(needed, cut);
         ck_assert_uint_le(needed, size);
     }
-    ck_assert_int_eq(relay_decode_piece(exactly(bytes, size), size, &got, &needed), RELAY_WHOLE);
+    ck_assert_int_eq(forward_codec_decode_element(exactly(bytes, size), size, &got, &needed),
+                     FORWARD_CODEC_WHOLE);
     ck_assert_uint_eq(needed, size);
     ck_assert_int_eq(got.kind, pieces[_i].kind);
     ck_assert_uint_eq(encode_piece(&got, again), size);
@@ -234,24 +241,25 @@ static const struct {
     size_t at;
     uint8_t byte;
 } bad_pieces[] = {
-    { "a kind that is none", 0, 0, RELAY_REPLY + 1 },
+    { "a kind that is none", 0, 0, FORWARD_CODEC_REPLY + 1 },
     { "an answer's type that is none", 0, 1, KV_REPLY_STREAM + 1 },
     { "a store's error that is none", 3, 2, KV_ERROR_COUNT },
     { "more than a value can be", 2, 7, 0x40 },
     { "a reply that is not passed on", 8, 1, REPLY_STATUS },
     { "a reply's type that is none", 8, 1, 255 },
     { "an error that is none", 8, 2, REPLY_ERROR_COUNT },
-    { "a text without its end", 9, RELAY_PIECE_SIZE + 14, 'x' },
+    { "a text without its end", 9, FORWARD_CODEC_ELEMENT_SIZE + 14, 'x' },
 };
 
 START_TEST(what_is_no_answer_is_refused)
 {
     uint8_t bytes[BYTES_MAX];
-    struct relay_piece got;
+    struct forward_codec_element got;
     size_t needed, size = encode_piece(&pieces[bad_pieces[_i].piece], bytes);
 
     bytes[bad_pieces[_i].at] = bad_pieces[_i].byte;
-    ck_assert_msg(relay_decode_piece(exactly(bytes, size), size, &got, &needed) == RELAY_BROKEN,
+    ck_assert_msg(forward_codec_decode_element(exactly(bytes, size), size, &got, &needed) ==
+                      FORWARD_CODEC_BROKEN,
                   "%s", bad_pieces[_i].name);
 }
 END_TEST
@@ -260,11 +268,11 @@ END_TEST
 START_TEST(an_unknown_form_is_none)
 {
     uint8_t bytes[BYTES_MAX];
-    struct relay_piece got;
+    struct forward_codec_element got;
     size_t needed, size = encode_piece(&pieces[5], bytes);
 
     bytes[3] = KV_FORM_SUBSCRIBERS + 1;
-    ck_assert_int_eq(relay_decode_piece(bytes, size, &got, &needed), RELAY_WHOLE);
+    ck_assert_int_eq(forward_codec_decode_element(bytes, size, &got, &needed), FORWARD_CODEC_WHOLE);
     ck_assert_int_eq(got.answer.type, KV_REPLY_ARRAY);
     ck_assert_int_eq(got.answer.form, KV_FORM_PLAIN);
 }

@@ -128,7 +128,7 @@ END_TEST
 
 START_TEST(long_answers_do_not_cost_a_plain_write_its_own)
 {
-    const uint32_t count = 8, size = LANE_KEPT_BYTES_MAX / count - RELAY_PIECE_SIZE;
+    const uint32_t count = 8, size = LANE_KEPT_BYTES_MAX / count - FORWARD_CODEC_ELEMENT_SIZE;
     const struct kv_op fill = call_of(KV_OP_SET, "long", size);
     const struct kv_op read = call_of(KV_OP_GET, "long", 0);
     const struct kv_op write = call_of(KV_OP_SET, "key", 1);

@@ -361,7 +361,7 @@ END_TEST
 
 /* What the store tells, and which piece of it has the value; -1: none. */
 static const struct {
-    struct kv_reply pieces[TEXT_PIECES_MAX];
+    struct kv_reply pieces[TEXT_ELEMENTS_MAX];
     const char *head;
     int value;
 } answers[] = {

@@ -14,19 +14,19 @@
 static const char no_key[] =
     "NOPERM this user has no permissions to access one of the keys used as arguments";
 static const char no_text_key[] = "this user may not use this key";
-const char rights_no_channel[] =
+const char acl_no_channel[] =
     "NOPERM this user has no permissions to access one of the channels used as arguments";
 
-const struct rights rights_of_file = { .name = KV_DEFAULT_USER,
-                                       .mark = RIGHTS_MARK_FILE,
-                                       .is_on = true,
-                                       .may_all = true,
-                                       .may_operate = true };
-const struct rights rights_of_nobody = { .mark = RIGHTS_MARK_NOBODY, .needs_password = true };
+const struct acl acl_of_password_file = { .name = KV_DEFAULT_USER,
+                                          .hash = ACL_HASH_FILE,
+                                          .is_on = true,
+                                          .may_all = true,
+                                          .may_operate = true };
+const struct acl acl_of_nobody = { .hash = ACL_HASH_NOBODY, .needs_password = true };
 
 /* -- Words ------------------------------------------------------------------------------------- */
 
-const char *rights_next(const struct rights *rights, const char *kinds, uint32_t *at)
+const char *acl_next_rule(const struct acl *rights, const char *kinds, uint32_t *at)
 {
     while (*at < rights->size) {
         const char *word = rights->words + *at;
@@ -37,12 +37,12 @@ const char *rights_next(const struct rights *rights, const char *kinds, uint32_t
     return NULL;
 }
 
-static bool has_word(const struct rights *rights, const char *wanted)
+static bool has_word(const struct acl *rights, const char *wanted)
 {
     const char *word;
     uint32_t at = 0;
 
-    while ((word = rights_next(rights, (char[]){ *wanted, '\0' }, &at)) != NULL)
+    while ((word = acl_next_rule(rights, (char[]){ *wanted, '\0' }, &at)) != NULL)
         if (strcmp(word, wanted) == 0)
             return true;
     return false;
@@ -61,12 +61,12 @@ static uint32_t access_of(const char *word, const char **pattern)
 }
 
 /* What all words with this very pattern allow together: "%R~a* %W~a*" is "~a*". */
-static uint32_t access_to(const struct rights *rights, const char *wanted)
+static uint32_t access_to(const struct acl *rights, const char *wanted)
 {
     const char *word, *pattern;
     uint32_t at = 0, access = 0;
 
-    while ((word = rights_next(rights, "~%", &at)) != NULL) {
+    while ((word = acl_next_rule(rights, "~%", &at)) != NULL) {
         const uint32_t allowed = access_of(word, &pattern);
         if (strcmp(pattern, wanted) == 0)
             access |= allowed;
@@ -93,32 +93,32 @@ static bool is_about(const char *rule, const struct command *command,
 }
 
 /* `first`: the argument after the command's name; or NULL. */
-static bool may_run(const struct rights *rights, const struct command *command,
+static bool may_run(const struct acl *rights, const struct command *command,
                     const struct kv_argument *first)
 {
     bool is_allowed = false;
     const char *rule;
     uint32_t at = 0;
 
-    while ((rule = rights_next(rights, "+-", &at)) != NULL)
+    while ((rule = acl_next_rule(rights, "+-", &at)) != NULL)
         if (is_about(rule, command, first))
             is_allowed = *rule == '+';
     return is_allowed;
 }
 
-static bool depends_on_argument(const struct rights *rights, const struct command *command)
+static bool depends_on_argument(const struct acl *rights, const struct command *command)
 {
     const size_t size = strlen(command->name);
     const char *rule;
     uint32_t at = 0;
 
-    while ((rule = rights_next(rights, "+-", &at)) != NULL)
+    while ((rule = acl_next_rule(rights, "+-", &at)) != NULL)
         if (strncmp(rule + 1, command->name, size) == 0 && rule[1 + size] == '|')
             return true;
     return command_has_subcommands(command->name);
 }
 
-static void look_up_commands(struct rights *rights)
+static void look_up_commands(struct acl *rights)
 {
     /* Stands for what the text protocol alone has: member, transfer, snapshot. */
     static const struct command operating = { .name = "(operating)",
@@ -127,7 +127,7 @@ static void look_up_commands(struct rights *rights)
     uint32_t at = 0;
 
     for (size_t i = 0; command_at(i) != NULL; i++) {
-        assert(i < RIGHTS_COMMANDS_MAX);
+        assert(i < ACL_COMMANDS_MAX);
         if (may_run(rights, command_at(i), NULL))
             rights->allowed[i / 64] |= UINT64_C(1) << i % 64;
         if (depends_on_argument(rights, command_at(i)))
@@ -135,25 +135,25 @@ static void look_up_commands(struct rights *rights)
     }
     rights->may_operate = may_run(rights, &operating, NULL);
     rights->may_all = has_word(rights, "~*") && has_word(rights, "&*") &&
-                      has_word(rights, "+@all") && rights_next(rights, "-", &at) == NULL;
+                      has_word(rights, "+@all") && acl_next_rule(rights, "-", &at) == NULL;
 }
 
 /* -- Whether a change takes anything away ------------------------------------------------------ */
 
-static bool keeps_command(const struct rights *now, const struct rights *before,
+static bool keeps_command(const struct acl *now, const struct acl *before,
                           const struct command *command, const struct kv_argument *first)
 {
     return !may_run(before, command, first) || may_run(now, command, first);
 }
 
 /* Those that the rules of `named` name: "+select|0". */
-static bool keeps_arguments(const struct rights *now, const struct rights *before,
-                            const struct rights *named)
+static bool keeps_arguments(const struct acl *now, const struct acl *before,
+                            const struct acl *named)
 {
     const char *rule;
     uint32_t at = 0;
 
-    while ((rule = rights_next(named, "+-", &at)) != NULL) {
+    while ((rule = acl_next_rule(named, "+-", &at)) != NULL) {
         const char *bar = strchr(rule, '|');
         if (bar == NULL)
             continue;
@@ -166,11 +166,11 @@ static bool keeps_arguments(const struct rights *now, const struct rights *befor
     return true;
 }
 
-static bool keeps_commands(const struct rights *now, const struct rights *before)
+static bool keeps_commands(const struct acl *now, const struct acl *before)
 {
     struct kv_argument subcommand;
 
-    for (size_t i = 0; i < RIGHTS_COMMANDS_MAX / 64; i++)
+    for (size_t i = 0; i < ACL_COMMANDS_MAX / 64; i++)
         if ((before->allowed[i] & ~now->allowed[i]) != 0)
             return false;
     for (size_t i = 0; command_at(i) != NULL; i++)
@@ -182,15 +182,15 @@ static bool keeps_commands(const struct rights *now, const struct rights *before
 }
 
 /* Of all wider patterns, only "*" is known to include another one. */
-static bool keeps_patterns(const struct rights *now, const struct rights *before)
+static bool keeps_patterns(const struct acl *now, const struct acl *before)
 {
     const char *word, *pattern;
     uint32_t at = 0;
 
-    while ((word = rights_next(before, "&", &at)) != NULL)
+    while ((word = acl_next_rule(before, "&", &at)) != NULL)
         if (!has_word(now, word) && !has_word(now, "&*"))
             return false;
-    for (at = 0; (word = rights_next(before, "~%", &at)) != NULL;) {
+    for (at = 0; (word = acl_next_rule(before, "~%", &at)) != NULL;) {
         (void)access_of(word, &pattern);
         const uint32_t had = access_to(before, pattern);
         if ((had & ~access_to(now, pattern)) != 0 && (had & ~access_to(now, "*")) != 0)
@@ -200,36 +200,36 @@ static bool keeps_patterns(const struct rights *now, const struct rights *before
 }
 
 /* `before` NULL: the default user, as it is at first. */
-static void inherit_marks(struct rights *now, const struct rights *before)
+static void inherit_marks(struct acl *now, const struct acl *before)
 {
     if (!now->may_all &&
         (before == NULL || !keeps_commands(now, before) || !keeps_patterns(now, before)))
         return;
-    now->earlier[now->earlier_count++] = before == NULL ? RIGHTS_MARK_OPEN : before->mark;
+    now->earlier[now->earlier_count++] = before == NULL ? ACL_HASH_OPEN : before->hash;
     for (uint32_t i = 0; before != NULL && i < before->earlier_count; i++)
-        if (now->earlier_count < RIGHTS_EARLIER_MAX)
+        if (now->earlier_count < ACL_EARLIER_MAX)
             now->earlier[now->earlier_count++] = before->earlier[i];
 }
 
-bool rights_include(const struct rights *rights, uint32_t mark)
+bool acl_includes(const struct acl *rights, uint32_t mark)
 {
     for (uint32_t i = 0; i < rights->earlier_count; i++)
         if (rights->earlier[i] == mark)
             return true;
-    return rights->mark == mark;
+    return rights->hash == mark;
 }
 
 /* -- Users ------------------------------------------------------------------------------------- */
 
 /* Takes about 0.1 ms, since it looks at each command. */
-static struct rights *read_user(const struct kv_user *user, uint32_t mark)
+static struct acl *read_user(const struct kv_user *user, uint32_t mark)
 {
-    struct rights *rights = calloc(1, sizeof *rights + user->rights.size);
+    struct acl *rights = calloc(1, sizeof *rights + user->rights.size);
 
     if (rights == NULL)
         abort();
     memcpy(rights->name, user->name.bytes, user->name.size);
-    rights->mark = mark;
+    rights->hash = mark;
     rights->size = user->rights.size;
     for (uint32_t i = 0; i < rights->size; i++)
         rights->words[i] = user->rights.bytes[i] == ' ' ? '\0' : (char)user->rights.bytes[i];
@@ -241,19 +241,19 @@ static struct rights *read_user(const struct kv_user *user, uint32_t mark)
 
 static int by_name(const void *left, const void *right)
 {
-    const struct rights *const *a = left, *const *b = right;
+    const struct acl *const *a = left, *const *b = right;
 
     return strcmp((*a)->name, (*b)->name);
 }
 
 static int compare_name(const void *name, const void *right)
 {
-    const struct rights *const *user = right;
+    const struct acl *const *user = right;
 
     return strcmp(name, (*user)->name);
 }
 
-struct rights *users_find(const struct users *users, const struct kv_argument *name)
+struct acl *users_find(const struct users *users, const struct kv_argument *name)
 {
     char text[KV_USER_NAME_MAX + 1] = "";
 
@@ -261,11 +261,11 @@ struct rights *users_find(const struct users *users, const struct kv_argument *n
         memchr(name->bytes, '\0', name->size) != NULL)
         return NULL;
     memcpy(text, name->bytes, name->size);
-    struct rights **found = bsearch(text, users->all, users->count, sizeof *found, compare_name);
+    struct acl **found = bsearch(text, users->all, users->count, sizeof *found, compare_name);
     return found == NULL ? NULL : *found;
 }
 
-bool rights_is_default(const struct kv_argument *name)
+bool acl_is_default_user(const struct kv_argument *name)
 {
     return name->size == strlen(KV_DEFAULT_USER) &&
            memcmp(name->bytes, KV_DEFAULT_USER, name->size) == 0;
@@ -280,17 +280,17 @@ static void add_user(void *context, const struct kv_user *user)
 {
     const struct load *load = context;
     struct users *users = load->users;
-    const uint32_t mark = (uint32_t)(1 + user->version % (RIGHTS_MARK_NOBODY - 1));
-    struct rights *before = users_find(load->before, &user->name), *rights = before;
-    struct rights **all = realloc(users->all, (users->count + 1) * sizeof *all);
+    const uint32_t mark = (uint32_t)(1 + user->version % (ACL_HASH_NOBODY - 1));
+    struct acl *before = users_find(load->before, &user->name), *rights = before;
+    struct acl **all = realloc(users->all, (users->count + 1) * sizeof *all);
 
     if (all == NULL)
         abort();
-    if (before != NULL && before->mark == mark) {
+    if (before != NULL && before->hash == mark) {
         before->is_kept = true;
     } else {
         rights = read_user(user, mark);
-        if (before != NULL || rights_is_default(&user->name))
+        if (before != NULL || acl_is_default_user(&user->name))
             inherit_marks(rights, before);
     }
     users->all = all;
@@ -322,22 +322,22 @@ void users_release(struct users *users)
     *users = (struct users){ 0 };
 }
 
-bool users_have(const struct users *users, uint64_t mark, const struct rights **rights)
+bool users_have(const struct users *users, uint64_t mark, const struct acl **rights)
 {
     const uint32_t of_user = (uint32_t)mark, proof = (uint32_t)(mark >> 32);
 
     *rights = NULL;
-    if (of_user == RIGHTS_MARK_FILE)
+    if (of_user == ACL_HASH_FILE)
         return true;
-    if (of_user == RIGHTS_MARK_OPEN && users->fallback == NULL)
+    if (of_user == ACL_HASH_OPEN && users->fallback == NULL)
         return users_let_in(users, NULL, proof);
     for (uint32_t i = 0; i < users->count && *rights == NULL; i++)
-        if (users->all[i]->mark == of_user)
+        if (users->all[i]->hash == of_user)
             *rights = users->all[i];
     if (*rights != NULL) /* the client's node has looked at the proof */
         return (*rights)->is_on;
     for (uint32_t i = 0; i < users->count && *rights == NULL; i++)
-        if (rights_include(users->all[i], of_user))
+        if (acl_includes(users->all[i], of_user))
             *rights = users->all[i];
     return *rights != NULL && users_let_in(users, *rights, proof);
 }
@@ -348,10 +348,11 @@ static uint32_t proof_of(const char *hash)
 
     memcpy(digits, hash, sizeof digits - 1);
     const uint32_t proof = (uint32_t)strtoul(digits, NULL, 16);
-    return proof < RIGHTS_PROOF_HASH_MIN ? RIGHTS_PROOF_HASH_MIN : proof;
+    return proof < ACL_PROOF_HASH_MIN ? ACL_PROOF_HASH_MIN : proof;
 }
 
-bool rights_accept(const struct rights *rights, const struct kv_argument *password, uint32_t *proof)
+bool acl_accepts_password(const struct acl *rights, const struct kv_argument *password,
+                          uint32_t *proof)
 {
     char given[SHA256_TEXT_SIZE + 2] = "#";
     bool is_right = !rights->needs_password;
@@ -359,7 +360,7 @@ bool rights_accept(const struct rights *rights, const struct kv_argument *passwo
     uint32_t at = 0;
 
     sha256_text(password->bytes, password->size, given + 1);
-    while ((word = rights_next(rights, "#", &at)) != NULL) {
+    while ((word = acl_next_rule(rights, "#", &at)) != NULL) {
         uint8_t differs = 0;
         for (size_t i = 0; i <= SHA256_TEXT_SIZE; i++) /* takes equally long for all */
             differs |= (uint8_t)(word[i] ^ given[i]);
@@ -369,18 +370,18 @@ bool rights_accept(const struct rights *rights, const struct kv_argument *passwo
     return is_right && rights->is_on;
 }
 
-bool users_let_in(const struct users *users, const struct rights *rights, uint32_t proof)
+bool users_let_in(const struct users *users, const struct acl *rights, uint32_t proof)
 {
     const char *word;
     uint32_t at = 0;
 
-    if (proof == RIGHTS_PROOF_GUEST)
+    if (proof == ACL_PROOF_GUEST)
         return users->count == 0;
     if (rights == NULL)
         return true;
-    if (!rights->is_on || !rights->needs_password || proof == RIGHTS_PROOF_CERTIFICATE)
+    if (!rights->is_on || !rights->needs_password || proof == ACL_PROOF_CERTIFICATE)
         return rights->is_on;
-    while ((word = rights_next(rights, "#", &at)) != NULL)
+    while ((word = acl_next_rule(rights, "#", &at)) != NULL)
         if (proof_of(word + 1) == proof)
             return true;
     return false;
@@ -388,11 +389,11 @@ bool users_let_in(const struct users *users, const struct rights *rights, uint32
 
 /* -- Commands ---------------------------------------------------------------------------------- */
 
-const char *rights_check_command(const struct command *command, const struct command_input *input,
-                                 struct command_scratch *scratch)
+const char *acl_check_command(const struct command *command, const struct command_input *input,
+                              struct command_scratch *scratch)
 {
     static const char front[] = "NOPERM this user has no permissions to run the '";
-    const struct rights *rights = input->rights;
+    const struct acl *rights = input->rights;
     const size_t i = (size_t)(command - command_at(0));
     const uint64_t bit = UINT64_C(1) << i % 64;
 
@@ -414,7 +415,7 @@ const char *rights_check_command(const struct command *command, const struct com
     return scratch->error;
 }
 
-static bool may_run_named(const struct rights *rights, const char *name)
+static bool may_run_named(const struct acl *rights, const char *name)
 {
     const struct kv_argument argument = { (const uint8_t *)name, (uint32_t)strlen(name) };
     const size_t i = (size_t)(command_find(&argument) - command_at(0));
@@ -422,7 +423,7 @@ static bool may_run_named(const struct rights *rights, const char *name)
     return (rights->allowed[i / 64] >> i % 64 & 1) != 0;
 }
 
-bool rights_may_watch(const struct rights *rights)
+bool acl_may_monitor(const struct acl *rights)
 {
     return rights == NULL || rights->may_all || rights->may_operate ||
            may_run_named(rights, "info") || may_run_named(rights, "raftkv.status");
@@ -438,12 +439,12 @@ static bool fits(const char *pattern, const struct kv_argument *text)
 }
 
 /* As in Redis, one pattern must allow all of `access`. 0: any will do. */
-static bool may_touch(const struct rights *rights, const struct kv_argument *key, uint32_t access)
+static bool may_touch(const struct acl *rights, const struct kv_argument *key, uint32_t access)
 {
     const char *word, *pattern;
     uint32_t at = 0;
 
-    while ((word = rights_next(rights, "~%", &at)) != NULL) {
+    while ((word = acl_next_rule(rights, "~%", &at)) != NULL) {
         const uint32_t lacking = access & ~access_of(word, &pattern);
         if ((lacking != access || access == 0) && fits(pattern, key) &&
             (lacking == 0 || (access_to(rights, pattern) & lacking) != 0))
@@ -452,25 +453,24 @@ static bool may_touch(const struct rights *rights, const struct kv_argument *key
     return false;
 }
 
-static bool may_read_all(const struct rights *rights)
+static bool may_read_all(const struct acl *rights)
 {
     return (access_to(rights, "*") & READS) != 0;
 }
 
-bool rights_may_read(const struct rights *rights, const struct kv_argument *key)
+bool acl_may_read(const struct acl *rights, const struct kv_argument *key)
 {
     return rights == NULL || rights->may_all || may_touch(rights, key, READS);
 }
 
-bool rights_may_hear(const struct rights *rights, const struct kv_argument *channel,
-                     bool is_pattern)
+bool acl_may_subscribe(const struct acl *rights, const struct kv_argument *channel, bool is_pattern)
 {
     const char *word;
     uint32_t at = 0;
 
     if (rights == NULL || rights->may_all)
         return true;
-    while ((word = rights_next(rights, "&", &at)) != NULL)
+    while ((word = acl_next_rule(rights, "&", &at)) != NULL)
         if (strcmp(word, "&*") == 0 ||
             (is_pattern ? strlen(word + 1) == channel->size &&
                               memcmp(word + 1, channel->bytes, channel->size) == 0
@@ -545,7 +545,7 @@ static uint32_t more_access_by(const struct command *command)
 }
 
 /* EVAL: the source, then as many keys as the first number says. */
-static bool may_run_on_keys(const struct rights *rights, const struct kv_op *script,
+static bool may_run_on_keys(const struct acl *rights, const struct kv_op *script,
                             struct kv_argument *key, struct steps *steps)
 {
     const uint32_t access = (script->options & SCRIPT_READS_ONLY) != 0 ? READS : READS | WRITES;
@@ -561,7 +561,7 @@ static bool may_run_on_keys(const struct rights *rights, const struct kv_op *scr
 }
 
 /* SCAN and KEYS: behind the client's pattern come those of the user (kv/op/op.h). */
-static const char *narrow(const struct rights *rights, struct command_scratch *scratch,
+static const char *narrow(const struct acl *rights, struct command_scratch *scratch,
                           struct request *request)
 {
     static const struct kv_argument any = { (const uint8_t *)"*", 1 };
@@ -571,7 +571,7 @@ static const char *narrow(const struct rights *rights, struct command_scratch *s
 
     if (scratch->op.count == 0)
         command_add(scratch, &any);
-    while ((word = rights_next(rights, "~%", &at)) != NULL) {
+    while ((word = acl_next_rule(rights, "~%", &at)) != NULL) {
         if ((access_of(word, &pattern) & READS) == 0)
             continue;
         command_add(scratch,
@@ -583,8 +583,8 @@ static const char *narrow(const struct rights *rights, struct command_scratch *s
     return op_make(scratch, request);
 }
 
-const char *rights_check_op(const struct rights *rights, const struct command *command,
-                            struct command_scratch *scratch, struct request *request)
+const char *acl_check_op(const struct acl *rights, const struct command *command,
+                         struct command_scratch *scratch, struct request *request)
 {
     const struct kv_op *op = &request->op;
     struct kv_argument *argument = &scratch->denied;
@@ -597,7 +597,7 @@ const char *rights_check_op(const struct rights *rights, const struct command *c
         return may_run_on_keys(rights, op, argument, scratch->steps) ? NULL : no_key;
     if (op->opcode == KV_OP_PUBLISH) {
         (void)kv_op_next(op, &offset, argument);
-        return rights_may_hear(rights, argument, false) ? NULL : rights_no_channel;
+        return acl_may_subscribe(rights, argument, false) ? NULL : acl_no_channel;
     }
     if (op->opcode == KV_OP_FLUSHDB || op->opcode == KV_OP_SWAPDB)
         return access_to(rights, "*") == (READS | WRITES) ? NULL : no_key;
@@ -634,7 +634,7 @@ static const char *name_of_call(enum kv_opcode opcode)
 }
 
 /* NULL, or the command that the user may not run. */
-static const char *find_denied(const struct rights *rights, const struct request *request)
+static const char *find_denied(const struct acl *rights, const struct request *request)
 {
     switch (request->type) {
     case REQUEST_OP: {
@@ -644,9 +644,9 @@ static const char *find_denied(const struct rights *rights, const struct request
     case REQUEST_VERSION: /* HELLO tells as much */
         return NULL;
     case REQUEST_STATUS:
-        return rights_may_watch(rights) ? NULL : "status";
+        return acl_may_monitor(rights) ? NULL : "status";
     case REQUEST_MEMBERS:
-        return rights_may_watch(rights) || may_run_named(rights, "role") ||
+        return acl_may_monitor(rights) || may_run_named(rights, "role") ||
                        may_run_named(rights, "sentinel")
                    ? NULL
                    : "members";
@@ -660,8 +660,8 @@ static const char *find_denied(const struct rights *rights, const struct request
     }
 }
 
-const char *rights_check_text(const struct rights *rights, const struct request *request,
-                              struct kv_argument *denied)
+const char *acl_check_text(const struct acl *rights, const struct request *request,
+                           struct kv_argument *denied)
 {
     size_t offset = 0;
 
@@ -678,10 +678,10 @@ const char *rights_check_text(const struct rights *rights, const struct request 
     return may_touch(rights, denied, access_by(&request->op, 0)) ? NULL : no_text_key;
 }
 
-const char *rights_reason(const char *error)
+const char *acl_denial_reason(const char *error)
 {
     return error == no_key || error == no_text_key ? "key"
-           : error == rights_no_channel            ? "channel"
+           : error == acl_no_channel               ? "channel"
                                                    : "command";
 }
 
@@ -792,14 +792,14 @@ static bool is_word(const struct kv_argument *word)
     return true;
 }
 
-const char *rights_check_name(const struct kv_argument *name)
+const char *acl_check_name(const struct kv_argument *name)
 {
     if (name->size == 0 || name->size > KV_USER_NAME_MAX)
         return "ERR the name of a user has 1 to 256 bytes";
     return is_word(name) ? NULL : "ERR Usernames can't contain spaces or null characters";
 }
 
-const char *rights_read_word(const struct kv_argument *word, uint8_t *text, uint32_t *size)
+const char *acl_parse_rule(const struct kv_argument *word, uint8_t *text, uint32_t *size)
 {
     static const char *const others[][2] = {
         { "on", "on" },

@@ -47,7 +47,7 @@ static enum step end_with_error(struct client *client, const char *text)
     if (!input_may_answer(client))
         return STEP_WAITS;
     client->clients->stats.malformed++;
-    session_say_error(client, text);
+    session_reply_error(client, text);
     client_end(client);
     return STEP_ENDS;
 }
@@ -58,7 +58,7 @@ static void note_denied(struct client *client, const char *error)
     const struct command_scratch *scratch = &client->clients->redis->memory.scratch;
 
     if (strncmp(error, "NOPERM ", 7) == 0)
-        session_note_denied(client, rights_reason(error), &scratch->denied, NULL);
+        acl_log_add(client, acl_denial_reason(error), &scratch->denied, NULL);
 }
 
 static enum step refuse(struct client *client, const char *error)
@@ -68,7 +68,7 @@ static enum step refuse(struct client *client, const char *error)
     note_denied(client, error);
     client->clients->stats.malformed++;
     client->session->is_aborted = client->session->is_in_multi;
-    session_say_error(client, error);
+    session_reply_error(client, error);
     return STEP_DONE;
 }
 
@@ -84,7 +84,7 @@ static enum step refuse_exec(struct client *client, const char *error)
     session_end_multi(client->session);
     snprintf(text, sizeof text, "EXECABORT Transaction discarded because of: %s",
              strncmp(error, "ERR ", 4) == 0 ? error + 4 : error);
-    session_say_error(client, text);
+    session_reply_error(client, text);
     return STEP_DONE;
 }
 
@@ -97,9 +97,9 @@ static enum step refuse_select(struct client *client, const struct command_input
 
     if (!input_may_answer(client))
         return STEP_WAITS;
-    client->session->is_astray = input->count != 2 ||
-                                 !argument_number(&input->arguments[1], &database) ||
-                                 database != input->database;
+    client->session->select_failed = input->count != 2 ||
+                                     !argument_number(&input->arguments[1], &database) ||
+                                     database != input->database;
     return refuse(client, error);
 }
 
@@ -124,7 +124,7 @@ static const char *why_not_here(const struct client *client, const struct comman
     }
     if (session_is_subscriber(session) && (command->flags & COMMAND_SUBSCRIBER) != 0)
         return NULL; /* it must be able to unsubscribe before it can SELECT */
-    if (session->is_astray && !is_harmless)
+    if (session->select_failed && !is_harmless)
         return "ERR the database that this connection has chosen was refused: SELECT 0 first";
     return NULL;
 }
@@ -177,8 +177,8 @@ static bool comes_too_early(const struct clients *clients, const struct command 
     return level > clients->level && level <= clients->level_soon;
 }
 
-static enum step carry_out(struct client *client, const struct command *command,
-                           struct command_input *input)
+static enum step execute(struct client *client, const struct command *command,
+                         struct command_input *input)
 {
     struct command_scratch *scratch = &client->clients->redis->memory.scratch;
     struct request request = { 0 };
@@ -224,7 +224,7 @@ static enum step take(struct client *client, const uint8_t *bytes, const struct 
         .database = client->session->is_in_multi ? client->session->queued_database
                                                  : client->session->database,
         .level = clients->level,
-        .rights = client->rights,
+        .rights = client->acl,
         .steps = &clients->owner.steps,
     };
 
@@ -245,7 +245,7 @@ static enum step take(struct client *client, const uint8_t *bytes, const struct 
     if (error == NULL)
         error = why_not_here(client, command, &memory->scratch);
     if (error == NULL)
-        return carry_out(client, command, &input);
+        return execute(client, command, &input);
     if (command != NULL && command->answer == session_watch)
         client->session->is_watch_refused |= input_may_answer(client);
     if (command != NULL && command->answer == session_select)
@@ -283,7 +283,7 @@ __attribute__((cold)) static enum step refuse_large(struct client *client, const
     }
     session->rest = parsed->rest;
     session->is_watch_refused |= command != NULL && command->answer == session_watch;
-    session->is_astray |= command != NULL && command->answer == session_select;
+    session->select_failed |= command != NULL && command->answer == session_select;
     bool is_exec = command != NULL && command->answer == session_exec;
     return is_exec ? refuse_exec(client, error) : refuse(client, error);
 }
@@ -293,7 +293,7 @@ enum step session_parse(struct client *client, const uint8_t *bytes, size_t size
     const struct resp_limits limits = {
         .argument = client->clients->limits.value_bytes,
         .request = client->clients->request_max,
-        .is_stranger = !client->is_trusted,
+        .is_unauthenticated = !client->is_trusted,
     };
     struct resp_parsed parsed;
     struct kv_argument name;

@@ -606,7 +606,7 @@ const char *command_check_key(const struct command_input *input, struct command_
 const char *command_check(const struct command *command, const struct command_input *input,
                           struct command_scratch *scratch)
 {
-    const char *error = rights_check_command(command, input, scratch);
+    const char *error = acl_check_command(command, input, scratch);
 
     if (error != NULL)
         return error;
@@ -648,7 +648,7 @@ const char *command_make(const struct command *command, const struct command_inp
 {
     const char *error = make(command, input, scratch, request);
 
-    return error != NULL ? error : rights_check_op(input->rights, command, scratch, request);
+    return error != NULL ? error : acl_check_op(input->rights, command, scratch, request);
 }
 
 /* Like Redis, shows at most this many bytes of the arguments, with quotes and spaces. */

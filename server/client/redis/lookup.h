@@ -59,7 +59,7 @@ struct command_input {
     int64_t random;              /* an arbitrary number, different for consecutive requests */
     uint32_t database;           /* selected by the connection or the script */
     uint32_t level;              /* the cluster's feature level (server/entry.h) */
-    const struct rights *rights; /* of the user (acl.h); NULL: everything is allowed */
+    const struct acl *rights;    /* of the user (acl.h); NULL: everything is allowed */
     struct steps *steps;         /* may be NULL */
 };
 

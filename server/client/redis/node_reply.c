@@ -12,7 +12,7 @@ void session_put_reply(struct client *client, const struct reply *reply)
 
     bool is_muted = session->is_muted;
     session->is_muted = false;
-    session->is_watch_refused |= session->asked.count > 0 && session->on_told == NULL;
+    session->is_watch_refused |= session->asked.count > 0 && session->on_reply == NULL;
     session->asked.count = 0; /* the answer will not arrive */
     if (is_muted)
         return;
@@ -52,7 +52,7 @@ static void note_limit(const struct client *client, enum kv_error error)
     }
 }
 
-void session_tell(struct client *client, const struct kv_reply *answer)
+void session_put_element(struct client *client, const struct kv_reply *answer)
 {
     struct kv_reply counted;
 
@@ -63,20 +63,20 @@ void session_tell(struct client *client, const struct kv_reply *answer)
         clients_count_subscribers(client->clients, &counted);
         answer = &counted;
     }
-    if (!session_hears(client->session, answer) && !session_says_own(client, answer))
+    if (!session_consumes_reply(client->session, answer) && !session_put_own_reply(client, answer))
         session_print(client, answer);
 }
 
-void session_end_told(struct client *client)
+void session_end_reply(struct client *client)
 {
     struct session *session = client->session;
 
     if (client->is_closing)
         return;
-    if (session->asked.count > 0 && session->on_told != NULL)
-        session->on_told(client);
+    if (session->asked.count > 0 && session->on_reply != NULL)
+        session->on_reply(client);
     else if (session->asked.count > 0)
-        session_say(client, KV_REPLY_OK);
+        session_reply(client, KV_REPLY_OK);
     session->asked.count = 0;
     session->is_muted = false;
     session_forget_own(session);

@@ -147,5 +147,5 @@ struct session_facts session_facts(const struct session *session)
 bool session_on_acl_change(struct client *client)
 {
     client->session->is_aborted |= client->session->is_in_multi;
-    return session_may_hear_all(client);
+    return session_may_keep_subscriptions(client);
 }

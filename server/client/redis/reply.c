@@ -56,7 +56,7 @@ bool session_is_silent(const struct session *session)
     return session->is_silent || session->skips > 0;
 }
 
-static void say(struct client *client, const struct kv_reply *answer)
+static void put_unless_silent(struct client *client, const struct kv_reply *answer)
 {
     if (session_is_silent(client->session))
         return;
@@ -64,33 +64,33 @@ static void say(struct client *client, const struct kv_reply *answer)
     client_queue_flush(client);
 }
 
-void session_say(struct client *client, enum kv_reply_type type)
+void session_reply(struct client *client, enum kv_reply_type type)
 {
-    say(client, &(struct kv_reply){ .type = type });
+    put_unless_silent(client, &(struct kv_reply){ .type = type });
 }
 
-void session_say_number(struct client *client, int64_t number)
+void session_reply_number(struct client *client, int64_t number)
 {
-    say(client, &(struct kv_reply){ .type = KV_REPLY_NUMBER, .number = number });
+    put_unless_silent(client, &(struct kv_reply){ .type = KV_REPLY_NUMBER, .number = number });
 }
 
-void session_say_bytes(struct client *client, const void *bytes, size_t size)
+void session_reply_bytes(struct client *client, const void *bytes, size_t size)
 {
-    say(client,
-        &(struct kv_reply){ .type = KV_REPLY_BYTES, .bytes = bytes, .size = (uint32_t)size });
+    put_unless_silent(client, &(struct kv_reply){
+                                  .type = KV_REPLY_BYTES, .bytes = bytes, .size = (uint32_t)size });
 }
 
-void session_say_text(struct client *client, const char *text)
+void session_reply_text(struct client *client, const char *text)
 {
-    session_say_bytes(client, text, strlen(text));
+    session_reply_bytes(client, text, strlen(text));
 }
 
-void session_say_lines(struct client *client, const void *bytes, size_t size)
+void session_reply_lines(struct client *client, const void *bytes, size_t size)
 {
     char head[32];
 
     if (client->session->version == RESP_2 || session_is_silent(client->session)) {
-        session_say_bytes(client, bytes, size);
+        session_reply_bytes(client, bytes, size);
         return;
     }
     session_put(client, head, (size_t)snprintf(head, sizeof head, "=%zu\r\ntxt:", size + 4));
@@ -99,35 +99,36 @@ void session_say_lines(struct client *client, const void *bytes, size_t size)
     client_queue_flush(client);
 }
 
-void session_say_pair(struct client *client, const char *name, const char *value)
+void session_reply_pair(struct client *client, const char *name, const char *value)
 {
-    session_say_text(client, name);
-    session_say_text(client, value);
+    session_reply_text(client, name);
+    session_reply_text(client, value);
 }
 
-void session_say_word(struct client *client, const char *word)
+void session_reply_status(struct client *client, const char *word)
 {
-    say(client, &(struct kv_reply){ .type = KV_REPLY_STATUS,
-                                    .bytes = (const uint8_t *)word,
-                                    .size = (uint32_t)strlen(word) });
+    put_unless_silent(client, &(struct kv_reply){ .type = KV_REPLY_STATUS,
+                                                  .bytes = (const uint8_t *)word,
+                                                  .size = (uint32_t)strlen(word) });
 }
 
-void session_say_array(struct client *client, int64_t count)
+void session_reply_array(struct client *client, int64_t count)
 {
-    say(client, &(struct kv_reply){ .type = KV_REPLY_ARRAY, .number = count });
+    put_unless_silent(client, &(struct kv_reply){ .type = KV_REPLY_ARRAY, .number = count });
 }
 
-void session_say_set(struct client *client, int64_t count)
+void session_reply_set(struct client *client, int64_t count)
 {
-    say(client, &(struct kv_reply){ .type = KV_REPLY_ARRAY, .form = KV_FORM_SET, .number = count });
+    put_unless_silent(
+        client, &(struct kv_reply){ .type = KV_REPLY_ARRAY, .form = KV_FORM_SET, .number = count });
 }
 
-void session_say_map(struct client *client, int64_t count)
+void session_reply_map(struct client *client, int64_t count)
 {
-    say(client, &(struct kv_reply){ .type = KV_REPLY_MAP, .number = count });
+    put_unless_silent(client, &(struct kv_reply){ .type = KV_REPLY_MAP, .number = count });
 }
 
-void session_say_error(struct client *client, const char *text)
+void session_reply_error(struct client *client, const char *text)
 {
     const struct command_input *input = client->session->input;
     struct resp_printed printed;

@@ -117,7 +117,7 @@ static bool pass_argument(const uint8_t *bytes, size_t size, const struct resp_l
         need_more(parsed, size + 1, size + 1 + later);
     if (found != FOUND)
         return false;
-    if (limits->is_stranger && length > RESP_STRANGER_ARGUMENT_SIZE_MAX) {
+    if (limits->is_unauthenticated && length > RESP_UNAUTHENTICATED_ARGUMENT_SIZE_MAX) {
         refuse(parsed, "unauthenticated bulk length");
         return false;
     }
@@ -158,7 +158,7 @@ static void parse_array(const uint8_t *bytes, size_t size, const struct resp_lim
             refuse(parsed, "invalid multibulk length");
             return;
         }
-        if (limits->is_stranger && count > RESP_STRANGER_ARGUMENTS_MAX) {
+        if (limits->is_unauthenticated && count > RESP_UNAUTHENTICATED_ARGUMENTS_MAX) {
             refuse(parsed, "unauthenticated multibulk length");
             return;
         }

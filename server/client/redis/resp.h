@@ -46,12 +46,12 @@ struct resp_rest {
 };
 
 struct resp_limits {
-    uint32_t argument; /* longest argument */
-    size_t request;    /* longest request */
-    bool is_stranger;  /* not authenticated: only a few short arguments are allowed */
+    uint32_t argument;       /* longest argument */
+    size_t request;          /* longest request */
+    bool is_unauthenticated; /* not authenticated: only a few short arguments are allowed */
 };
-#define RESP_STRANGER_ARGUMENTS_MAX 10
-#define RESP_STRANGER_ARGUMENT_SIZE_MAX (16u * 1024u)
+#define RESP_UNAUTHENTICATED_ARGUMENTS_MAX 10
+#define RESP_UNAUTHENTICATED_ARGUMENT_SIZE_MAX (16u * 1024u)
 
 #define RESP_TEXT_MAX 112
 #define RESP_FOUND_MAX 8

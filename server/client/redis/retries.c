@@ -90,10 +90,10 @@ void clients_set_leaderless(struct clients *clients, const char *why)
 /* One without a reply does not count: no library repeats it, or hears that it was refused. */
 static bool is_write(const struct request *request)
 {
-    const bool is_call = request->type == REQUEST_OP || request->type == REQUEST_WAIT;
+    const bool is_op = request->type == REQUEST_OP || request->type == REQUEST_WAIT;
 
     return !request->noreply &&
-           (request->type == REQUEST_SCRIPT || (is_call && kv_op_is_write(&request->op)));
+           (request->type == REQUEST_SCRIPT || (is_op && kv_op_is_write(&request->op)));
 }
 
 static bool is_blocking_pop(const struct request *request)

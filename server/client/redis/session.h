@@ -36,9 +36,10 @@ struct session {
     struct resp_rest rest;
     char name[SESSION_NAME_MAX + 1], library[SESSION_NAME_MAX + 1];
 
-    size_t whole;    /* minimum size of the current request, so that it is read at once */
-    bool is_astray;  /* SELECT has failed, and the client has not yet selected another database */
-    bool was_astray; /* between MULTI and EXEC: it was so before */
+    size_t whole; /* minimum size of the current request, so that it is read at once */
+    bool
+        select_failed; /* SELECT has failed, and the client has not yet selected another database */
+    bool select_failed_before; /* between MULTI and EXEC: it was so before */
     uint32_t database;
     uint32_t queued_database; /* between MULTI and EXEC: the database of the next command */
     bool is_in_multi;
@@ -49,16 +50,16 @@ struct session {
     struct session_list queued; /* calls */
     struct session_list own;    /* commands that this layer answers, with encoded arguments */
     /* Their answers, from EXEC on. An empty answer: the command runs when its place is reached. */
-    struct session_list said;
-    size_t own_offset, said_offset; /* the next ones, while the transaction's answer arrives */
-    size_t said_size;               /* size of all these answers */
-    struct buffer *aside;           /* where answers are collected; NULL: they go to the client */
-    struct session_list watched;    /* keys, each followed by its version */
+    struct session_list replies;
+    size_t own_offset, replies_offset; /* the next ones, while the transaction's answer arrives */
+    size_t replies_size;               /* size of all these answers */
+    struct buffer *aside;        /* where answers are collected; NULL: they go to the client */
+    struct session_list watched; /* keys, each followed by its version */
     /* The arguments of WATCH or SUBSCRIBE, while the node's answer to it is awaited. */
     struct session_list asked;
-    size_t asked_offset;                    /* the next key whose version arrives */
-    void (*on_told)(struct client *client); /* what to do then; NULL: WATCH */
-    enum subscription_kind subscribes_to;   /* SUBSCRIBE: the kind of channels */
+    size_t asked_offset;                     /* the next key whose version arrives */
+    void (*on_reply)(struct client *client); /* what to do then; NULL: WATCH */
+    enum subscription_kind subscribes_to;    /* SUBSCRIBE: the kind of channels */
     bool is_muted; /* the node's next answer is for this layer, not for the client */
     struct list_link subscriptions;          /* in their order */
     uint32_t subscribed[SUBSCRIPTION_KINDS]; /* the number of each kind */
@@ -90,19 +91,19 @@ bool session_is_silent(const struct session *session);
 /* These send pieces of an answer of this layer. session_put() sends encoded bytes. */
 void session_put(struct client *client, const void *bytes, size_t size);
 void session_print(struct client *client, const struct kv_reply *answer); /* even if silent */
-void session_say(struct client *client, enum kv_reply_type type);
-void session_say_number(struct client *client, int64_t number);
-void session_say_bytes(struct client *client, const void *bytes, size_t size);
-void session_say_text(struct client *client, const char *text); /* as a bulk string */
+void session_reply(struct client *client, enum kv_reply_type type);
+void session_reply_number(struct client *client, int64_t number);
+void session_reply_bytes(struct client *client, const void *bytes, size_t size);
+void session_reply_text(struct client *client, const char *text); /* as a bulk string */
 /* Sends text for people, which has its own type in RESP 3. */
-void session_say_lines(struct client *client, const void *bytes, size_t size);
-void session_say_pair(struct client *client, const char *name, const char *value); /* two texts */
-void session_say_word(struct client *client, const char *word);
-void session_say_array(struct client *client, int64_t count);
-void session_say_set(struct client *client, int64_t count); /* an array in RESP 2 */
+void session_reply_lines(struct client *client, const void *bytes, size_t size);
+void session_reply_pair(struct client *client, const char *name, const char *value); /* two texts */
+void session_reply_status(struct client *client, const char *word);
+void session_reply_array(struct client *client, int64_t count);
+void session_reply_set(struct client *client, int64_t count); /* an array in RESP 2 */
 /* `count` pairs follow: a map in RESP 3, an array of both in RESP 2. */
-void session_say_map(struct client *client, int64_t count);
-void session_say_error(struct client *client, const char *text); /* "ERR …" */
+void session_reply_map(struct client *client, int64_t count);
+void session_reply_error(struct client *client, const char *text); /* "ERR …" */
 
 /* -- connection.c ------------------------------------------------------------------------ */
 
@@ -191,7 +192,7 @@ void session_queue(struct client *client, const struct request *request);
 /* The same for a command that this layer answers. */
 void session_queue_own(struct client *client, const struct command_input *input);
 /* If `answer` marks the place of such a command, sends that command's answer and returns true. */
-bool session_says_own(struct client *client, const struct kv_reply *answer);
+bool session_put_own_reply(struct client *client, const struct kv_reply *answer);
 /* Forgets these commands and their answers, when the transaction is over. */
 void session_forget_own(struct session *session);
 void session_forget_watched(struct session *session);
@@ -203,4 +204,4 @@ enum step session_ask_about(struct client *client, const struct command_input *i
                             const struct request *request);
 /* While an answer to WATCH or SUBSCRIBE arrives: stores versions, and returns true, since `answer` is
  * not for the client, unless it is an error that refuses WATCH. */
-bool session_hears(struct session *session, const struct kv_reply *answer);
+bool session_consumes_reply(struct session *session, const struct kv_reply *answer);

@@ -181,7 +181,7 @@ static const char *take_arguments(const struct command *command, const struct li
     return NULL;
 }
 
-bool text_operator_parse(const struct line *line, struct request *request, const char **expected)
+bool text_admin_parse(const struct line *line, struct request *request, const char **expected)
 {
     const struct command *command = find_command(line);
     if (command == NULL)
@@ -191,7 +191,7 @@ bool text_operator_parse(const struct line *line, struct request *request, const
     return true;
 }
 
-bool text_operator_knows(const struct field *word)
+bool text_admin_knows(const struct field *word)
 {
     for (size_t i = 0; i < COMMAND_COUNT; i++)
         if (field_is(word, commands[i].word))

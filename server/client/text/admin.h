@@ -8,6 +8,6 @@
 /* Parses an operator command. Returns false if the line's first word is none of them. Otherwise
  * either `request` is set and `expected` is NULL, or `expected` says what was expected at the first
  * error (a static text). */
-bool text_operator_parse(const struct line *line, struct request *request, const char **expected);
+bool text_admin_parse(const struct line *line, struct request *request, const char **expected);
 /* Whether an operator command begins with this word. */
-bool text_operator_knows(const struct field *word);
+bool text_admin_knows(const struct field *word);

@@ -138,7 +138,7 @@ static void refuse_long_line(const uint8_t *bytes, size_t window_size, bool has_
 {
     struct field word;
     const struct command *command = find_command(field_next(&word, bytes, bytes + window_size));
-    bool carries_no_value = command == NULL ? text_operator_knows(&word) : command->numbytes == 0;
+    bool carries_no_value = command == NULL ? text_admin_knows(&word) : command->numbytes == 0;
     unsigned http = foreign_find_http(0, bytes, window_size);
     if (http == FOREIGN_HTTP) {
         refuse_foreign(parsed, window_size, foreign_http);
@@ -254,7 +254,7 @@ static void parse_auth(const uint8_t *bytes, const struct command *command, cons
 static void parse_operator(const struct line *line, struct text_parsed *parsed)
 {
     const char *expected = unknown_command;
-    bool is_known = text_operator_parse(line, &parsed->request, &expected);
+    bool is_known = text_admin_parse(line, &parsed->request, &expected);
     if (expected != NULL) {
         bool may_carry_value = !is_known && foreign_may_carry_value(line);
         refuse(parsed, may_carry_value ? TEXT_FATAL : TEXT_ERROR, line->full_size, expected);

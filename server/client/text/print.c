@@ -129,41 +129,41 @@ void text_print(const struct reply *reply, struct text_printed *printed)
     printed->head_size += 2;
 }
 
-struct reply text_reply_of(const struct kv_reply *pieces)
+struct reply text_reply_of(const struct kv_reply *elements)
 {
-    struct reply reply = { .type = REPLY_STORED, .version = (uint64_t)pieces->number };
+    struct reply reply = { .type = REPLY_STORED, .version = (uint64_t)elements->number };
     int64_t left_ms;
 
-    if (pieces->type == KV_REPLY_OK || pieces->form == KV_FORM_VERSION)
+    if (elements->type == KV_REPLY_OK || elements->form == KV_FORM_VERSION)
         return reply;
-    if (pieces->type == KV_REPLY_BYTES)
-        return (struct reply){ .type = REPLY_VALUE, .value = pieces };
-    if (pieces->type == KV_REPLY_ARRAY && pieces[1].type == KV_REPLY_BYTES) {
-        left_ms = pieces[3].number; /* -1: never expires */
+    if (elements->type == KV_REPLY_BYTES)
+        return (struct reply){ .type = REPLY_VALUE, .value = elements };
+    if (elements->type == KV_REPLY_ARRAY && elements[1].type == KV_REPLY_BYTES) {
+        left_ms = elements[3].number; /* -1: never expires */
         return (struct reply){ .type = REPLY_META,
-                               .value = &pieces[1],
-                               .version = (uint64_t)pieces[2].number,
+                               .value = &elements[1],
+                               .version = (uint64_t)elements[2].number,
                                .ttl_ms = (uint64_t)(left_ms == 0  ? 1
                                                     : left_ms < 0 ? 0
                                                                   : left_ms) };
     }
-    if (pieces->type == KV_REPLY_ERROR && pieces->error == KV_WRONG_TYPE)
+    if (elements->type == KV_REPLY_ERROR && elements->error == KV_WRONG_TYPE)
         return (struct reply){ REPLY_ERROR, REPLY_MALFORMED,
                                .text = "the value is no string: read it with a Redis client" };
-    if (pieces->type == KV_REPLY_ERROR_TEXT && pieces->size > 7 &&
-        memcmp(pieces->bytes, "NOPERM ", 7) == 0)
+    if (elements->type == KV_REPLY_ERROR_TEXT && elements->size > 7 &&
+        memcmp(elements->bytes, "NOPERM ", 7) == 0)
         return (struct reply){ REPLY_ERROR, REPLY_REFUSED,
                                .text = "the rights of this user have changed meanwhile" };
-    if (pieces->type == KV_REPLY_ERROR_TEXT && pieces->size > 5 &&
-        memcmp(pieces->bytes, "BUSY ", 5) == 0)
+    if (elements->type == KV_REPLY_ERROR_TEXT && elements->size > 5 &&
+        memcmp(elements->bytes, "BUSY ", 5) == 0)
         return (struct reply){ REPLY_ERROR, REPLY_BUSY, .text = &SCRIPT_BUSY[sizeof "BUSY"] };
     reply.type = REPLY_ERROR;
     reply.error = REPLY_NOT_FOUND;
-    if (pieces->type == KV_REPLY_NUMBER && reply.version > 0)
+    if (elements->type == KV_REPLY_NUMBER && reply.version > 0)
         reply.type = REPLY_DELETED;
-    else if (pieces->type == KV_REPLY_ERROR && reply.version > 0)
+    else if (elements->type == KV_REPLY_ERROR && reply.version > 0)
         reply.error = REPLY_VERSION_DIFFERS;
-    else if (pieces->type == KV_REPLY_ERROR_TEXT || pieces->type == KV_REPLY_ARRAY)
+    else if (elements->type == KV_REPLY_ERROR_TEXT || elements->type == KV_REPLY_ARRAY)
         return (struct reply){ REPLY_ERROR, REPLY_TOO_LARGE, .text = &TEXT_TOO_LARGE[4] };
     return reply;
 }

@@ -67,8 +67,8 @@ void text_missing(const uint8_t *bytes, size_t size, char missing[TEXT_MISSING_M
 size_t text_swallow(uint64_t *swallow, const uint8_t *bytes, size_t size);
 
 /* The reply for the store's answer about one key. `pieces`: all pieces of the answer. */
-#define TEXT_PIECES_MAX 4
-struct reply text_reply_of(const struct kv_reply *pieces);
+#define TEXT_ELEMENTS_MAX 4
+struct reply text_reply_of(const struct kv_reply *elements);
 /* An error text: why a value cannot be sent. */
 #define TEXT_TOO_LARGE "ERR ClientMemoryBytes: the value is larger than this node may send"
 

@@ -77,12 +77,12 @@ bool node_awaits_users(const struct node *node)
 
 bool node_has_rights(const struct node *node, uint64_t mark)
 {
-    return node_rights(node, mark) != &rights_of_nobody;
+    return node_rights(node, mark) != &acl_of_nobody;
 }
 
-const struct rights *node_rights(const struct node *node, uint64_t mark)
+const struct acl *node_rights(const struct node *node, uint64_t mark)
 {
-    const struct rights *rights;
+    const struct acl *rights;
 
-    return clients_have_rights(node->clients, mark, &rights) ? rights : &rights_of_nobody;
+    return clients_have_acl(node->clients, mark, &rights) ? rights : &acl_of_nobody;
 }

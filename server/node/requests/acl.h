@@ -20,7 +20,7 @@ struct kv;
 struct node;
 struct pending_request;
 struct request;
-struct rights;
+struct acl;
 
 struct node_users {
     const struct kv *known; /* the store whose users the clients know */
@@ -38,7 +38,7 @@ bool node_awaits_users(const struct node *node);
 /* Whether a user still has the rights with this mark. */
 bool node_has_rights(const struct node *node, uint64_t mark);
 /* What that user may do now: nothing if it has lost any of them; NULL: everything. */
-const struct rights *node_rights(const struct node *node, uint64_t mark);
+const struct acl *node_rights(const struct node *node, uint64_t mark);
 extern const char node_lost_rights[]; /* the refusal, in Redis's words */
 struct kv_listener;
 void node_tell_lost_rights(const struct kv_listener *listener);

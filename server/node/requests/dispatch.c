@@ -640,7 +640,7 @@ enum client_verdict node_on_request(void *context, struct client *client,
     if (leads && node->long_script.ops.count > 0 && node_is_behind_script(request))
         return node_wait_behind_script(node, client, request);
     if (client_is_stream(client) && request->type != REQUEST_INDEX &&
-        !node_has_rights(node, request->rights))
+        !node_has_rights(node, request->acl_hash))
         return node_tell_error(client, request, node_lost_rights);
     if (request->type == REQUEST_SCRIPT && !client_is_stream(client)) {
         const char *error = node_resolve_scripts(node, request, &resolved);

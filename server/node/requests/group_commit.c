@@ -8,7 +8,7 @@
  * next. */
 static bool is_of_many(const struct node *node, const struct client *client)
 {
-    uint64_t last_write = client_mark(client);
+    uint64_t last_write = client_cookie(client);
 
     return client_is_stream(client) && last_write >= node->waiting.batch_first &&
            last_write < node->waiting.batch_last;

@@ -24,7 +24,7 @@ static bool is_awaited(const struct node *node)
     return false;
 }
 
-static void ask(struct node *node, const struct client_audience *asked)
+static void ask(struct node *node, const struct subscriber_counts *asked)
 {
     struct node_audience *audience = &node->audience;
 
@@ -52,7 +52,7 @@ static void ask(struct node *node, const struct client_audience *asked)
     }
 }
 
-bool node_add_audience(void *context, struct client_audience *asked)
+bool node_add_audience(void *context, struct subscriber_counts *asked)
 {
     struct node *node = context;
     struct node_audience *audience = &node->audience;
@@ -73,7 +73,7 @@ bool node_add_audience(void *context, struct client_audience *asked)
 
 static void answer(struct node *node, uint32_t to, const struct peer_audience *question)
 {
-    struct client_audience audience = {
+    struct subscriber_counts audience = {
         .is_sharded = question->is_sharded,
         .count = question->count,
         .size = question->size,
@@ -83,7 +83,7 @@ static void answer(struct node *node, uint32_t to, const struct peer_audience *q
     struct peer_audience reply = *question;
     uint8_t *bytes = (uint8_t *)make_numbers(question->count);
 
-    clients_add_audience(node->clients, &audience);
+    clients_add_subscriber_counts(node->clients, &audience);
     for (uint32_t i = 0; i < audience.count; i++)
         store_u32(bytes + sizeof(uint32_t) * i, audience.subscribers[i]);
     reply.is_answer = true;

@@ -20,6 +20,7 @@ struct node_audience {
     uint32_t *subscribers;
 };
 
-bool node_add_audience(void *context, struct client_audience *audience); /* struct clients_owner */
+bool node_add_audience(void *context,
+                       struct subscriber_counts *audience); /* struct clients_owner */
 void node_on_audience(void *context, uint32_t from, const struct peer_audience *message);
 void node_audience_release(struct node_audience *audience);

@@ -161,7 +161,7 @@ struct pending_request node_make_pending(struct node *node, struct client *clien
         .type = request->type & 0xffu,
         .noreply = request->noreply,
         .is_for_this_node = request->is_for_this_node,
-        .rights = client_is_stream(client) ? request->rights : client_rights_mark(client),
+        .rights = client_is_stream(client) ? request->acl_hash : client_acl_hash(client),
     };
 }
 
@@ -253,7 +253,7 @@ void node_wait_for_batch(struct node *node, struct client *client, const struct 
     size_t size = kv_record_size(record);
 
     node_group_add(node, client,
-                   client_is_stream(client) || client_mark(client) != waiting->batch_last);
+                   client_is_stream(client) || client_cookie(client) != waiting->batch_last);
     count_command(waiting, size, cost);
     waiting->sources += cost->sources;
     if (node_is_large(record)) {
@@ -264,7 +264,7 @@ void node_wait_for_batch(struct node *node, struct client *client, const struct 
     }
     pending.is_write = true;
     pending_list_push(&waiting->ops, &pending, NULL);
-    client_set_mark(client, waiting->batch_last);
+    client_set_cookie(client, waiting->batch_last);
 }
 
 void node_add_own(struct node *node, const struct kv_record *record, const struct kv_cost *cost)
@@ -325,7 +325,7 @@ void node_refuse_reads(struct node *node, struct pending_list *list, const char 
 void node_wait_for_round(struct node *node, struct client *client, const struct request *request)
 {
     struct node_waiting *waiting = &node->waiting;
-    uint64_t last_write = client_mark(client);
+    uint64_t last_write = client_cookie(client);
     bool rides = waiting->commands > 0 && last_write == waiting->batch_last;
     struct pending_request pending = make_read(node, client, request);
 
@@ -357,7 +357,7 @@ static struct kv_in_flight in_flight(const struct node *node)
 struct kv_in_flight node_in_flight_of(const struct node *node, const struct client *client)
 {
     const struct node_waiting *waiting = &node->waiting;
-    uint64_t last_write = client_mark(client);
+    uint64_t last_write = client_cookie(client);
 
     if (last_write < waiting->batch_first || last_write > waiting->batch_last)
         return (struct kv_in_flight){ 0 };
@@ -389,7 +389,7 @@ void node_wait_for_entry(struct node *node, struct client *client, const struct 
     batch->grown = batch->work = batch->given = batch->added = 0;
     batch->index = node->raft.last_index;
     batch->proposed_ns = node->now_ns;
-    client_set_mark(client, waiting->batch_last++);
+    client_set_cookie(client, waiting->batch_last++);
 }
 
 static void empty_turns_batch(struct node_waiting *waiting)

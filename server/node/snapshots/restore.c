@@ -111,7 +111,7 @@ static void tell_users(struct node *node, const struct node_listener *listener)
 
     users_load(&users, node->kv, &none);
     for (uint32_t i = 0; i < users.count; i++) {
-        const struct rights *user = users.all[i];
+        const struct acl *user = users.all[i];
         if (user->is_on && !text.is_cut)
             node_put(&text, "%s%s", text.size > 0 ? ", " : "", user->name);
         more += user->is_on && text.is_cut;

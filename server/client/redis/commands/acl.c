@@ -14,7 +14,7 @@
 
 static enum step refuse(struct client *client, const char *error)
 {
-    session_say_error(client, error);
+    session_reply_error(client, error);
     return STEP_DONE;
 }
 
@@ -38,10 +38,10 @@ static const struct {
 static bool is_about_users(const struct command *command, const struct command_input *input)
 {
     if (command->answer == session_auth)
-        return input->count == 3 && !rights_is_default(ARGUMENT(1));
+        return input->count == 3 && !acl_is_default_user(ARGUMENT(1));
     for (uint32_t i = 2; command->answer == session_hello && command_has(input, i + 2); i++)
         if (argument_is(ARGUMENT(i), "auth"))
-            return !rights_is_default(ARGUMENT(i + 1));
+            return !acl_is_default_user(ARGUMENT(i + 1));
     return command->subcommands == session_acl &&
            (argument_is(ARGUMENT(1), "list") || argument_is(ARGUMENT(1), "users") ||
             argument_is(ARGUMENT(1), "getuser"));
@@ -54,7 +54,7 @@ static enum users_need need_of(const struct client *client, const struct command
         return USERS_NEEDED;
     if (command->answer == session_exec && client_is_unproven_guest(client))
         return USERS_NEEDED;
-    if (!client_may_have_lost_rights(client))
+    if (!client_acl_may_be_stale(client))
         return USERS_NOT_NEEDED;
     if (command->answer == session_exec) /* some commands run before the store sees it */
         return client->session->is_in_multi && client->session->own.count > 0 ? USERS_NEEDED
@@ -98,13 +98,13 @@ static const char *explain_word(struct command_scratch *scratch, const struct kv
 
 static const char *add_words(const struct command_input *input, struct command_scratch *scratch)
 {
-    uint8_t text[KV_USER_RIGHTS_MAX + RIGHTS_WORD_SPARE];
+    uint8_t text[KV_USER_RIGHTS_MAX + ACL_RULE_SPARE];
 
     for (uint32_t i = 3; command_has(input, i); i++) {
         struct kv_argument word = { text, 0 };
         if (ARGUMENT(i)->size > KV_USER_RIGHTS_MAX)
             return "ERR a user has at most 16384 bytes of rules";
-        const char *why = rights_read_word(ARGUMENT(i), text, &word.size);
+        const char *why = acl_parse_rule(ARGUMENT(i), text, &word.size);
         if (why != NULL)
             return explain_word(scratch, ARGUMENT(i), why);
         if (word.size > 0)
@@ -115,9 +115,9 @@ static const char *add_words(const struct command_input *input, struct command_s
 
 static const char *check_name(const struct kv_argument *name, bool is_deleted)
 {
-    if (is_deleted && rights_is_default(name))
+    if (is_deleted && acl_is_default_user(name))
         return "ERR The 'default' user cannot be removed";
-    return rights_check_name(name);
+    return acl_check_name(name);
 }
 
 /* SETUSER name [rule…], DELUSER name… */
@@ -157,12 +157,12 @@ MAKER(make_acl)
 /* -- Users ------------------------------------------------------------------------------------- */
 
 /* Adds all words that begin with one of `kinds`, with a space after each. */
-static void add_kinds(struct buffer *text, const struct rights *rights, const char *kinds)
+static void add_kinds(struct buffer *text, const struct acl *rights, const char *kinds)
 {
     const char *word;
     uint32_t at = 0;
 
-    while ((word = rights_next(rights, kinds, &at)) != NULL) {
+    while ((word = acl_next_rule(rights, kinds, &at)) != NULL) {
         const size_t size = strlen(word);
         if (!buffer_reserve(text, size + 1))
             abort();
@@ -179,26 +179,26 @@ static void add_text(struct buffer *text, const char *added)
 }
 
 /* All but the last space. */
-static void say_buffer(struct client *client, struct buffer *text)
+static void reply_buffer(struct client *client, struct buffer *text)
 {
-    session_say_bytes(client, buffer_front(text), text->size - (text->size > 0));
+    session_reply_bytes(client, buffer_front(text), text->size - (text->size > 0));
     buffer_release(text);
 }
 
-static void say_kinds(struct client *client, const struct rights *rights, const char *kinds)
+static void reply_kinds(struct client *client, const struct acl *rights, const char *kinds)
 {
     struct buffer text = { 0 };
 
     add_kinds(&text, rights, kinds);
-    say_buffer(client, &text);
+    reply_buffer(client, &text);
 }
 
 /* A line as in Redis's files. */
-static void say_user(struct client *client, const struct rights *rights)
+static void reply_user(struct client *client, const struct acl *rights)
 {
     struct buffer text = { 0 };
     uint32_t at = 0;
-    const char *channels = rights_next(rights, "&", &at);
+    const char *channels = acl_next_rule(rights, "&", &at);
 
     add_text(&text, "user ");
     add_text(&text, rights->name);
@@ -211,7 +211,7 @@ static void say_user(struct client *client, const struct rights *rights)
         add_text(&text, "resetchannels ");
     add_kinds(&text, rights, "&");
     add_kinds(&text, rights, "+-");
-    say_buffer(client, &text);
+    reply_buffer(client, &text);
 }
 
 static enum step list_all(struct client *client, bool only_names)
@@ -220,17 +220,18 @@ static enum step list_all(struct client *client, bool only_names)
     const bool is_open = users->fallback == NULL; /* the default user has no rights to be read */
     bool was_told = !is_open;
 
-    session_say_array(client, users->count + is_open);
+    session_reply_array(client, users->count + is_open);
     for (uint32_t i = 0; i <= users->count; i++) {
         if (!was_told && (i == users->count || strcmp(users->all[i]->name, KV_DEFAULT_USER) > 0)) {
-            session_say_text(client, only_names ? KV_DEFAULT_USER
-                                                : "user " KV_DEFAULT_USER " on nopass ~* &* +@all");
+            session_reply_text(client, only_names ? KV_DEFAULT_USER
+                                                  : "user " KV_DEFAULT_USER
+                                                    " on nopass ~* &* +@all");
             was_told = true;
         }
         if (i < users->count && only_names)
-            session_say_text(client, users->all[i]->name);
+            session_reply_text(client, users->all[i]->name);
         else if (i < users->count)
-            say_user(client, users->all[i]);
+            reply_user(client, users->all[i]);
     }
     return STEP_DONE;
 }
@@ -247,72 +248,72 @@ static enum step list_names(struct client *client, const struct command_input *i
     return list_all(client, true);
 }
 
-static void say_words(struct client *client, const struct rights *rights, const char *kinds,
-                      uint32_t front)
+static void reply_words(struct client *client, const struct acl *rights, const char *kinds,
+                        uint32_t front)
 {
     uint32_t count = 0, at = 0;
     const char *word;
 
-    while (rights_next(rights, kinds, &at) != NULL)
+    while (acl_next_rule(rights, kinds, &at) != NULL)
         count++;
-    session_say_array(client, count);
+    session_reply_array(client, count);
     at = 0;
-    while ((word = rights_next(rights, kinds, &at)) != NULL)
-        session_say_text(client, word + front);
+    while ((word = acl_next_rule(rights, kinds, &at)) != NULL)
+        session_reply_text(client, word + front);
 }
 
-static void say_default(struct client *client)
+static void reply_default(struct client *client)
 {
-    session_say_map(client, 6);
-    session_say_text(client, "flags");
-    session_say_set(client, 2);
-    session_say_text(client, "on");
-    session_say_text(client, "nopass");
-    session_say_text(client, "passwords");
-    session_say_array(client, 0);
-    session_say_pair(client, "commands", "+@all");
-    session_say_pair(client, "keys", "~*");
-    session_say_pair(client, "channels", "&*");
-    session_say_text(client, "selectors");
-    session_say_array(client, 0);
+    session_reply_map(client, 6);
+    session_reply_text(client, "flags");
+    session_reply_set(client, 2);
+    session_reply_text(client, "on");
+    session_reply_text(client, "nopass");
+    session_reply_text(client, "passwords");
+    session_reply_array(client, 0);
+    session_reply_pair(client, "commands", "+@all");
+    session_reply_pair(client, "keys", "~*");
+    session_reply_pair(client, "channels", "&*");
+    session_reply_text(client, "selectors");
+    session_reply_array(client, 0);
 }
 
 static enum step get(struct client *client, const struct command_input *input)
 {
     const struct users *users = &client->clients->users;
-    const struct rights *rights = users_find(users, ARGUMENT(2));
+    const struct acl *rights = users_find(users, ARGUMENT(2));
 
-    if (rights == NULL && users->fallback == NULL && rights_is_default(ARGUMENT(2))) {
-        say_default(client);
+    if (rights == NULL && users->fallback == NULL && acl_is_default_user(ARGUMENT(2))) {
+        reply_default(client);
         return STEP_DONE;
     }
     if (rights == NULL) {
-        session_say(client, KV_REPLY_NULL_ARRAY);
+        session_reply(client, KV_REPLY_NULL_ARRAY);
         return STEP_DONE;
     }
-    session_say_map(client, 6);
-    session_say_text(client, "flags");
-    session_say_array(client, 1 + !rights->needs_password);
-    session_say_text(client, rights->is_on ? "on" : "off");
+    session_reply_map(client, 6);
+    session_reply_text(client, "flags");
+    session_reply_array(client, 1 + !rights->needs_password);
+    session_reply_text(client, rights->is_on ? "on" : "off");
     if (!rights->needs_password)
-        session_say_text(client, "nopass");
-    session_say_text(client, "passwords");
-    say_words(client, rights, "#", 1);
-    session_say_text(client, "commands");
-    say_kinds(client, rights, "+-");
-    session_say_text(client, "keys");
-    say_kinds(client, rights, "~%");
-    session_say_text(client, "channels");
-    say_kinds(client, rights, "&");
-    session_say_text(client, "selectors");
-    session_say_array(client, 0);
+        session_reply_text(client, "nopass");
+    session_reply_text(client, "passwords");
+    reply_words(client, rights, "#", 1);
+    session_reply_text(client, "commands");
+    reply_kinds(client, rights, "+-");
+    session_reply_text(client, "keys");
+    reply_kinds(client, rights, "~%");
+    session_reply_text(client, "channels");
+    reply_kinds(client, rights, "&");
+    session_reply_text(client, "selectors");
+    session_reply_array(client, 0);
     return STEP_DONE;
 }
 
-static enum step say_own_name(struct client *client, const struct command_input *input)
+static enum step reply_own_name(struct client *client, const struct command_input *input)
 {
     (void)input;
-    session_say_text(client, client_user(client));
+    session_reply_text(client, client_user(client));
     return STEP_DONE;
 }
 
@@ -330,9 +331,9 @@ static enum step list_categories(struct client *client, const struct command_inp
         if (input->count == 3 && argument_is(ARGUMENT(2), command_categories[count]))
             category = command_categories[count];
     if (input->count == 2) {
-        session_say_array(client, count);
+        session_reply_array(client, count);
         for (int64_t i = 0; i < count; i++)
-            session_say_text(client, command_categories[i]);
+            session_reply_text(client, command_categories[i]);
         return STEP_DONE;
     }
     if (category == NULL) {
@@ -345,10 +346,10 @@ static enum step list_categories(struct client *client, const struct command_inp
     count = 0;
     for (size_t i = 0; command_at(i) != NULL; i++)
         count += command_is_in(command_at(i), NULL, category);
-    session_say_array(client, count);
+    session_reply_array(client, count);
     for (size_t i = 0; command_at(i) != NULL; i++)
         if (command_is_in(command_at(i), NULL, category))
-            session_say_text(client, command_at(i)->name);
+            session_reply_text(client, command_at(i)->name);
     return STEP_DONE;
 }
 
@@ -370,7 +371,7 @@ static enum step generate(struct client *client, const struct command_input *inp
     os_random(client->clients->os, bytes, (size + 1) / 2);
     for (size_t i = 0; i < size; i++)
         text[i] = "0123456789abcdef"[bytes[i / 2] >> 4 * (i % 2) & 15];
-    session_say_bytes(client, text, size);
+    session_reply_bytes(client, text, size);
     return STEP_DONE;
 }
 
@@ -378,7 +379,7 @@ static enum step generate(struct client *client, const struct command_input *inp
 static enum step save(struct client *client, const struct command_input *input)
 {
     (void)input;
-    session_say(client, KV_REPLY_OK);
+    session_reply(client, KV_REPLY_OK);
     return STEP_DONE;
 }
 
@@ -405,7 +406,7 @@ static const struct denial *newest_before(const struct denials *denials, uint64_
 }
 
 /* LOG [count | RESET] */
-static enum step say_denied(struct client *client, const struct command_input *input)
+static enum step reply_denied(struct client *client, const struct command_input *input)
 {
     struct denials *denials = &client->clients->denials;
     const struct denial *one = NULL;
@@ -417,7 +418,7 @@ static enum step say_denied(struct client *client, const struct command_input *i
         return refuse(client, "ERR wrong number of arguments for 'acl|log' command");
     if (input->count == 3 && argument_is(ARGUMENT(2), "reset")) {
         *denials = (struct denials){ .number = denials->number };
-        session_say(client, KV_REPLY_OK);
+        session_reply(client, KV_REPLY_OK);
         return STEP_DONE;
     }
     if (input->count == 3 && !argument_number(ARGUMENT(2), &count))
@@ -425,20 +426,20 @@ static enum step say_denied(struct client *client, const struct command_input *i
     for (uint32_t i = 0; i < DENIALS_MAX; i++)
         there += denials->items[i].count > 0;
     count = count < 0 ? 0 : count > there ? there : count;
-    session_say_array(client, count);
+    session_reply_array(client, count);
     for (; count > 0; count--) {
         one = newest_before(denials, before);
         before = one->number;
-        session_say_map(client, 7);
-        session_say_text(client, "count");
-        session_say_number(client, (int64_t)one->count);
-        session_say_pair(client, "reason", one->reason);
-        session_say_pair(client, "context", one->context);
-        session_say_pair(client, "object", one->object);
-        session_say_pair(client, "username", one->user);
+        session_reply_map(client, 7);
+        session_reply_text(client, "count");
+        session_reply_number(client, (int64_t)one->count);
+        session_reply_pair(client, "reason", one->reason);
+        session_reply_pair(client, "context", one->context);
+        session_reply_pair(client, "object", one->object);
+        session_reply_pair(client, "username", one->user);
         snprintf(age, sizeof age, "%.3f", (double)(client->clients->now_ns - one->last_ns) / 1e9);
-        session_say_pair(client, "age-seconds", age);
-        session_say_pair(client, "client-info", one->client);
+        session_reply_pair(client, "age-seconds", age);
+        session_reply_pair(client, "client-info", one->client);
     }
     return STEP_DONE;
 }
@@ -449,9 +450,9 @@ const struct subcommand session_acl[] = {
     { "getuser", 3, get },
     { "list", 2, list },
     { "load", 2, load },
-    { "log", -2, say_denied },
+    { "log", -2, reply_denied },
     { "save", 2, save },
     { "users", 2, list_names },
-    { "whoami", 2, say_own_name },
+    { "whoami", 2, reply_own_name },
     { .name = NULL },
 };

@@ -13,13 +13,13 @@
 
 static enum step refuse(struct client *client, const char *error)
 {
-    session_say_error(client, error);
+    session_reply_error(client, error);
     return STEP_DONE;
 }
 
-static enum step say_ok(struct client *client)
+static enum step reply_ok(struct client *client)
 {
-    session_say(client, KV_REPLY_OK);
+    session_reply(client, KV_REPLY_OK);
     return STEP_DONE;
 }
 
@@ -91,12 +91,12 @@ static size_t describe(const struct client *client, char *line)
     return size < LINE_SIZE_MAX ? (size_t)size : LINE_SIZE_MAX - 1;
 }
 
-static enum step say_info(struct client *client, const struct command_input *input)
+static enum step reply_info(struct client *client, const struct command_input *input)
 {
     (void)input;
     char line[LINE_SIZE_MAX];
 
-    session_say_lines(client, line, describe(client, line));
+    session_reply_lines(client, line, describe(client, line));
     return STEP_DONE;
 }
 
@@ -175,7 +175,7 @@ static enum step list(struct client *client, const struct command_input *input)
             continue;
         buffer_added(&lines, describe(one, (char *)buffer_end(&lines)));
     }
-    session_say_lines(client, buffer_front(&lines), lines.size);
+    session_reply_lines(client, buffer_front(&lines), lines.size);
     buffer_release(&lines);
     return STEP_DONE;
 }
@@ -269,7 +269,7 @@ static enum step kill_clients(struct client *client, const struct command_input 
     if (input->count == 3) {
         victims.address = ARGUMENT(2);
         victims.with_itself = true;
-        return end_all(client, &victims) > 0 ? say_ok(client)
+        return end_all(client, &victims) > 0 ? reply_ok(client)
                                              : refuse(client, "ERR No such client");
     }
     for (uint32_t i = 2; command_has(input, i); i += 2) {
@@ -279,35 +279,35 @@ static enum step kill_clients(struct client *client, const struct command_input 
         if (error != NULL)
             return refuse(client, error);
     }
-    if (victims.user != NULL && !rights_is_default(victims.user) &&
+    if (victims.user != NULL && !acl_is_default_user(victims.user) &&
         users_find(&client->clients->users, victims.user) == NULL)
         return refuse_user(client, victims.user);
-    session_say_number(client, end_all(client, &victims));
+    session_reply_number(client, end_all(client, &victims));
     return STEP_DONE;
 }
 
 /* -- Settings of the connection ---------------------------------------------------------------- */
 
-static enum step say_id(struct client *client, const struct command_input *input)
+static enum step reply_id(struct client *client, const struct command_input *input)
 {
     (void)input;
-    session_say_number(client, (int64_t)client->id);
+    session_reply_number(client, (int64_t)client->id);
     return STEP_DONE;
 }
 
-static enum step say_name(struct client *client, const struct command_input *input)
+static enum step reply_name(struct client *client, const struct command_input *input)
 {
     (void)input;
     if (client->session->name[0] == '\0')
-        session_say(client, KV_REPLY_NULL);
+        session_reply(client, KV_REPLY_NULL);
     else
-        session_say_text(client, client->session->name);
+        session_reply_text(client, client->session->name);
     return STEP_DONE;
 }
 
 static enum step set_name(struct client *client, const struct command_input *input)
 {
-    return session_keep_name(client->session->name, ARGUMENT(2)) ? say_ok(client)
+    return session_keep_name(client->session->name, ARGUMENT(2)) ? reply_ok(client)
                                                                  : refuse(client, session_bad_name);
 }
 
@@ -317,7 +317,7 @@ static enum step set_library(struct client *client, const struct command_input *
         !session_keep_name(client->session->library, ARGUMENT(3)))
         return refuse(client,
                       "ERR lib-name cannot contain spaces, newlines or special characters.");
-    return say_ok(client);
+    return reply_ok(client);
 }
 
 /* CLIENT REPLY ON | OFF | SKIP */
@@ -329,7 +329,7 @@ static enum step set_silence(struct client *client, const struct command_input *
     if (argument_is(word, "on")) {
         session->is_silent = false;
         session->skips = 0;
-        return say_ok(client);
+        return reply_ok(client);
     }
     if (argument_is(word, "off"))
         session->is_silent = true;
@@ -345,7 +345,7 @@ static enum step change_nothing(struct client *client, const struct command_inpu
 {
     bool is_word = argument_is(ARGUMENT(2), "on") || argument_is(ARGUMENT(2), "off");
 
-    return is_word ? say_ok(client) : refuse(client, command_syntax_error);
+    return is_word ? reply_ok(client) : refuse(client, command_syntax_error);
 }
 
 /* CLIENT UNBLOCK id [TIMEOUT | ERROR] */
@@ -366,17 +366,17 @@ static enum step unblock(struct client *client, const struct command_input *inpu
         if (!is_there(one) || (uint64_t)id != one->id || !one->is_blocked)
             continue;
         owner->on_unblock(owner->context, one, is_error ? CLIENT_UNBLOCK_ERROR : CLIENT_UNBLOCK);
-        session_say_number(client, 1);
+        session_reply_number(client, 1);
         return STEP_DONE;
     }
-    session_say_number(client, 0);
+    session_reply_number(client, 0);
     return STEP_DONE;
 }
 
 const struct subcommand session_client[] = {
-    { "getname", 2, say_name },
-    { "id", 2, say_id },
-    { "info", 2, say_info },
+    { "getname", 2, reply_name },
+    { "id", 2, reply_id },
+    { "info", 2, reply_info },
     { "kill", -3, kill_clients },
     { "list", -2, list },
     { "no-evict", 3, change_nothing },

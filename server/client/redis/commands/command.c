@@ -11,14 +11,14 @@
 
 static enum step refuse(struct client *client, const char *error)
 {
-    session_say_error(client, error);
+    session_reply_error(client, error);
     return STEP_DONE;
 }
 
-static void say_pair_number(struct client *client, const char *name, int64_t number)
+static void reply_pair_number(struct client *client, const char *name, int64_t number)
 {
-    session_say_text(client, name);
-    session_say_number(client, number);
+    session_reply_text(client, name);
+    session_reply_number(client, number);
 }
 
 /* -- Words about a command --------------------------------------------------------------------- */
@@ -34,84 +34,84 @@ static const struct {
 };
 #define FLAG_COUNT (sizeof flag_names / sizeof flag_names[0])
 
-static void say_flags(struct client *client, const struct command *command)
+static void reply_flags(struct client *client, const struct command *command)
 {
     const uint32_t flags = command_flags(command);
     int64_t count = 0;
 
     for (size_t i = 0; i < FLAG_COUNT; i++)
         count += (flags & flag_names[i].flag) != 0;
-    session_say_set(client, count);
+    session_reply_set(client, count);
     for (size_t i = 0; i < FLAG_COUNT; i++)
         if ((flags & flag_names[i].flag) != 0)
-            session_say_word(client, flag_names[i].name);
+            session_reply_status(client, flag_names[i].name);
 }
 
-static void say_categories(struct client *client, const struct command *command)
+static void reply_categories(struct client *client, const struct command *command)
 {
     char name[32];
     int64_t count = 0;
 
     for (int i = 0; command_categories[i] != NULL; i++)
         count += command_is_in(command, NULL, command_categories[i]);
-    session_say_set(client, count);
+    session_reply_set(client, count);
     for (int i = 0; command_categories[i] != NULL; i++) {
         if (!command_is_in(command, NULL, command_categories[i]))
             continue;
         snprintf(name, sizeof name, "@%s", command_categories[i]);
-        session_say_word(client, name);
+        session_reply_status(client, name);
     }
 }
 
 /* -- Keys -------------------------------------------------------------------------------------- */
 
 /* How the command accesses its keys. If the table does not say, assume a write, as Redis does. */
-static void say_access(struct client *client, const struct command *command)
+static void reply_access(struct client *client, const struct command *command)
 {
     bool is_read = (command_flags(command) & COMMAND_READONLY) != 0;
 
-    session_say_set(client, is_read ? 2 : 3);
-    session_say_word(client, is_read ? "RO" : "RW");
-    session_say_word(client, "access");
+    session_reply_set(client, is_read ? 2 : 3);
+    session_reply_status(client, is_read ? "RO" : "RW");
+    session_reply_status(client, "access");
     if (!is_read)
-        session_say_word(client, "update");
+        session_reply_status(client, "update");
 }
 
 /* Describes where the keys begin and how to find them. */
-static void say_key_specification(struct client *client, const struct command *command,
-                                  const struct command_words *words)
+static void reply_key_specification(struct client *client, const struct command *command,
+                                    const struct command_words *words)
 {
     bool is_counted = words->key_count != 0;
 
     if (!is_counted && words->first_key == 0) {
-        session_say_array(client, 0);
+        session_reply_array(client, 0);
         return;
     }
-    session_say_array(client, 1);
-    session_say_map(client, 3);
-    session_say_text(client, "flags");
-    say_access(client, command);
-    session_say_text(client, "begin_search");
-    session_say_map(client, 2);
-    session_say_pair(client, "type", "index");
-    session_say_text(client, "spec");
-    session_say_map(client, 1);
-    say_pair_number(client, "index", is_counted ? words->key_count : words->first_key);
-    session_say_text(client, "find_keys");
-    session_say_map(client, 2);
-    session_say_pair(client, "type", is_counted ? "keynum" : "range");
-    session_say_text(client, "spec");
-    session_say_map(client, 3);
+    session_reply_array(client, 1);
+    session_reply_map(client, 3);
+    session_reply_text(client, "flags");
+    reply_access(client, command);
+    session_reply_text(client, "begin_search");
+    session_reply_map(client, 2);
+    session_reply_pair(client, "type", "index");
+    session_reply_text(client, "spec");
+    session_reply_map(client, 1);
+    reply_pair_number(client, "index", is_counted ? words->key_count : words->first_key);
+    session_reply_text(client, "find_keys");
+    session_reply_map(client, 2);
+    session_reply_pair(client, "type", is_counted ? "keynum" : "range");
+    session_reply_text(client, "spec");
+    session_reply_map(client, 3);
     if (is_counted) {
-        say_pair_number(client, "keynumidx", 0);
-        say_pair_number(client, "firstkey", 1);
-        say_pair_number(client, "keystep", 1);
+        reply_pair_number(client, "keynumidx", 0);
+        reply_pair_number(client, "firstkey", 1);
+        reply_pair_number(client, "keystep", 1);
         return;
     }
     int last = words->last_key;
-    say_pair_number(client, "lastkey", last < 0 ? last : last - words->first_key);
-    say_pair_number(client, "keystep", words->key_step);
-    say_pair_number(client, "limit", 0);
+    reply_pair_number(client, "lastkey", last < 0 ? last : last - words->first_key);
+    reply_pair_number(client, "keystep", words->key_step);
+    reply_pair_number(client, "limit", 0);
 }
 
 struct keys {
@@ -183,7 +183,8 @@ static const char *find_keys(const struct command *command, const struct command
     return command->opcode >= SCRIPT_RUN ? NULL : error; /* as in Redis: a script has none then */
 }
 
-static enum step say_keys(struct client *client, const struct command_input *input, bool with_flags)
+static enum step reply_keys(struct client *client, const struct command_input *input,
+                            bool with_flags)
 {
     struct command_scratch *scratch = &client->clients->redis->memory.scratch;
     const struct command_input asked = { .arguments = ARGUMENT(2), .count = input->count - 2 };
@@ -195,15 +196,15 @@ static enum step say_keys(struct client *client, const struct command_input *inp
     const char *error = find_keys(command, &asked, scratch, keys);
     if (error != NULL)
         return refuse(client, error);
-    session_say_array(client, keys[FIXED].count + keys[MOVABLE].count);
+    session_reply_array(client, keys[FIXED].count + keys[MOVABLE].count);
     for (const struct keys *range = keys; range < keys + KEY_RANGES; range++) {
         for (uint32_t i = 0; i < range->count; i++) {
             const struct kv_argument *key = &asked.arguments[range->first + i * range->step];
             if (with_flags)
-                session_say_array(client, 2);
-            session_say_bytes(client, key->bytes, key->size);
+                session_reply_array(client, 2);
+            session_reply_bytes(client, key->bytes, key->size);
             if (with_flags)
-                say_access(client, command);
+                reply_access(client, command);
         }
     }
     return STEP_DONE;
@@ -212,47 +213,47 @@ static enum step say_keys(struct client *client, const struct command_input *inp
 /* COMMAND GETKEYS name argument… */
 static enum step get_keys(struct client *client, const struct command_input *input)
 {
-    return say_keys(client, input, false);
+    return reply_keys(client, input, false);
 }
 
 static enum step get_keys_and_flags(struct client *client, const struct command_input *input)
 {
-    return say_keys(client, input, true);
+    return reply_keys(client, input, true);
 }
 
 /* -- Commands ---------------------------------------------------------------------------------- */
 
 /* In the format of Redis 7. There are no tips, and subcommands are not listed. */
-static void say_command(struct client *client, const struct command *command)
+static void reply_command(struct client *client, const struct command *command)
 {
     const struct command_words *words =
         command_words(command, &client->clients->redis->memory.scratch);
 
-    session_say_array(client, 10);
-    session_say_text(client, command->name);
-    session_say_number(client, words->arity);
-    say_flags(client, command);
-    session_say_number(client, words->first_key);
-    session_say_number(client, words->last_key);
-    session_say_number(client, words->key_step);
-    say_categories(client, command);
-    session_say_array(client, 0);
-    say_key_specification(client, command, words);
-    session_say_array(client, 0);
+    session_reply_array(client, 10);
+    session_reply_text(client, command->name);
+    session_reply_number(client, words->arity);
+    reply_flags(client, command);
+    session_reply_number(client, words->first_key);
+    session_reply_number(client, words->last_key);
+    session_reply_number(client, words->key_step);
+    reply_categories(client, command);
+    session_reply_array(client, 0);
+    reply_key_specification(client, command, words);
+    session_reply_array(client, 0);
 }
 
-static void say_docs(struct client *client, const struct command *command)
+static void reply_docs(struct client *client, const struct command *command)
 {
     struct command_scratch *scratch = &client->clients->redis->memory.scratch;
     bool is_constant =
         (command->flags & COMMAND_FAST) != 0 && command_words(command, scratch)->last_key >= 0;
 
-    session_say_text(client, command->name);
-    session_say_map(client, 4);
-    session_say_pair(client, "summary", command->summary);
-    session_say_pair(client, "since", command->since);
-    session_say_pair(client, "group", command->group);
-    session_say_pair(client, "complexity", is_constant ? "O(1)" : "O(N)");
+    session_reply_text(client, command->name);
+    session_reply_map(client, 4);
+    session_reply_pair(client, "summary", command->summary);
+    session_reply_pair(client, "since", command->since);
+    session_reply_pair(client, "group", command->group);
+    session_reply_pair(client, "complexity", is_constant ? "O(1)" : "O(N)");
 }
 
 static int64_t command_count(void)
@@ -264,55 +265,55 @@ static int64_t command_count(void)
     return count;
 }
 
-static enum step say_commands(struct client *client)
+static enum step reply_commands(struct client *client)
 {
-    session_say_array(client, command_count());
+    session_reply_array(client, command_count());
     for (size_t i = 0; command_at(i) != NULL; i++)
-        say_command(client, command_at(i));
+        reply_command(client, command_at(i));
     return STEP_DONE;
 }
 
 enum step session_describe(struct client *client, const struct command_input *input)
 {
-    return input->count > 1 ? session_run_subcommand(client, input) : say_commands(client);
+    return input->count > 1 ? session_run_subcommand(client, input) : reply_commands(client);
 }
 
 static enum step count_commands(struct client *client, const struct command_input *input)
 {
     (void)input;
-    session_say_number(client, command_count());
+    session_reply_number(client, command_count());
     return STEP_DONE;
 }
 
 /* COMMAND INFO [name…] */
-static enum step say_info(struct client *client, const struct command_input *input)
+static enum step reply_info(struct client *client, const struct command_input *input)
 {
     if (input->count == 2)
-        return say_commands(client);
-    session_say_array(client, input->count - 2);
+        return reply_commands(client);
+    session_reply_array(client, input->count - 2);
     for (uint32_t i = 2; command_has(input, i); i++) {
         const struct command *command = command_find(ARGUMENT(i));
         if (command == NULL)
-            session_say(client, KV_REPLY_NULL);
+            session_reply(client, KV_REPLY_NULL);
         else
-            say_command(client, command);
+            reply_command(client, command);
     }
     return STEP_DONE;
 }
 
 /* COMMAND DOCS [name…] */
-static enum step say_all_docs(struct client *client, const struct command_input *input)
+static enum step reply_all_docs(struct client *client, const struct command_input *input)
 {
     int64_t count = 0;
 
     for (uint32_t i = 2; command_has(input, i); i++)
         count += command_find(ARGUMENT(i)) != NULL;
-    session_say_map(client, input->count == 2 ? command_count() : count);
+    session_reply_map(client, input->count == 2 ? command_count() : count);
     for (size_t i = 0; input->count == 2 && command_at(i) != NULL; i++)
-        say_docs(client, command_at(i));
+        reply_docs(client, command_at(i));
     for (uint32_t i = 2; command_has(input, i); i++)
         if (command_find(ARGUMENT(i)) != NULL)
-            say_docs(client, command_find(ARGUMENT(i)));
+            reply_docs(client, command_find(ARGUMENT(i)));
     return STEP_DONE;
 }
 
@@ -338,19 +339,19 @@ static enum step list_names(struct client *client, const struct command_input *i
         return refuse(client, command_syntax_error);
     for (size_t i = 0; command_at(i) != NULL; i++)
         count += is_all || is_listed(command_at(i), ARGUMENT(3), ARGUMENT(4));
-    session_say_array(client, count);
+    session_reply_array(client, count);
     for (size_t i = 0; command_at(i) != NULL; i++)
         if (is_all || is_listed(command_at(i), ARGUMENT(3), ARGUMENT(4)))
-            session_say_text(client, command_at(i)->name);
+            session_reply_text(client, command_at(i)->name);
     return STEP_DONE;
 }
 
 const struct subcommand session_command[] = {
     { "count", 2, count_commands },
-    { "docs", -2, say_all_docs },
+    { "docs", -2, reply_all_docs },
     { "getkeys", -3, get_keys },
     { "getkeysandflags", -3, get_keys_and_flags },
-    { "info", -2, say_info },
+    { "info", -2, reply_info },
     { "list", -2, list_names },
     { .name = NULL },
 };

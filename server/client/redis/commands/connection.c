@@ -15,13 +15,13 @@
 
 static enum step refuse(struct client *client, const char *error)
 {
-    session_say_error(client, error);
+    session_reply_error(client, error);
     return STEP_DONE;
 }
 
-static enum step say_ok(struct client *client)
+static enum step reply_ok(struct client *client)
 {
-    session_say(client, KV_REPLY_OK);
+    session_reply(client, KV_REPLY_OK);
     return STEP_DONE;
 }
 
@@ -63,8 +63,8 @@ enum step session_refuse_subcommand(struct client *client, const struct command_
         const struct kv_argument word = { (const uint8_t *)name, (uint32_t)size };
         return refuse_argument(client, "wrong number of arguments for", &word, " command");
     }
-    session_say_array(client, 1);
-    session_say_word(client, command_find(ARGUMENT(0))->summary);
+    session_reply_array(client, 1);
+    session_reply_status(client, command_find(ARGUMENT(0))->summary);
     return STEP_DONE;
 }
 
@@ -131,26 +131,26 @@ enum step session_ping(struct client *client, const struct command_input *input)
         return STEP_DONE;
     bool is_subscriber = session_is_subscriber(client->session); /* RESP 2: arrays are messages */
     if (is_subscriber && client->session->version == RESP_2) {
-        session_say_array(client, 2);
-        session_say_text(client, "pong");
+        session_reply_array(client, 2);
+        session_reply_text(client, "pong");
     }
     if (input->count == 2)
-        session_say_bytes(client, ARGUMENT(1)->bytes, ARGUMENT(1)->size);
+        session_reply_bytes(client, ARGUMENT(1)->bytes, ARGUMENT(1)->size);
     else if (is_subscriber && client->session->version == RESP_2)
-        session_say_text(client, "");
+        session_reply_text(client, "");
     else
-        session_say_word(client, "PONG");
+        session_reply_status(client, "PONG");
     return STEP_DONE;
 }
 
 enum step session_echo(struct client *client, const struct command_input *input)
 {
-    session_say_bytes(client, ARGUMENT(1)->bytes, ARGUMENT(1)->size);
+    session_reply_bytes(client, ARGUMENT(1)->bytes, ARGUMENT(1)->size);
     return STEP_DONE;
 }
 
-static void make_saying(const struct command_input *input, struct command_scratch *scratch,
-                        const struct kv_argument *bytes, uint16_t option, struct request *request)
+static void make_literal(const struct command_input *input, struct command_scratch *scratch,
+                         const struct kv_argument *bytes, uint16_t option, struct request *request)
 {
     op_begin(input, scratch, KV_OP_LITERAL);
     command_add(scratch, bytes);
@@ -163,7 +163,7 @@ void session_make_error(const struct command_input *input, struct command_scratc
 {
     const struct kv_argument bytes = { (const uint8_t *)error, (uint32_t)strlen(error) };
 
-    make_saying(input, scratch, &bytes, KV_AS_ERROR, request);
+    make_literal(input, scratch, &bytes, KV_AS_ERROR, request);
 }
 
 const char *session_make_constant(const struct command *command, const struct command_input *input,
@@ -174,11 +174,11 @@ const char *session_make_constant(const struct command *command, const struct co
     if (command->answer == session_ping && input->count > 2)
         return "ERR wrong number of arguments for 'ping' command";
     if (command->answer == session_unwatch)
-        make_saying(input, scratch, &ok, KV_AS_WORD, request);
+        make_literal(input, scratch, &ok, KV_AS_WORD, request);
     else if (input->count == 2)
-        make_saying(input, scratch, ARGUMENT(1), 0, request);
+        make_literal(input, scratch, ARGUMENT(1), 0, request);
     else
-        make_saying(input, scratch, &pong, KV_AS_WORD, request);
+        make_literal(input, scratch, &pong, KV_AS_WORD, request);
     return NULL;
 }
 
@@ -224,7 +224,7 @@ enum step session_auth(struct client *client, const struct command_input *input)
                               "default user: see PasswordFile in server.json");
     const char *error =
         authenticate(client, input->count == 3 ? ARGUMENT(1) : NULL, ARGUMENT(input->count - 1));
-    return error == NULL ? say_ok(client) : refuse(client, error);
+    return error == NULL ? reply_ok(client) : refuse(client, error);
 }
 
 /* HELLO [2 | 3 [AUTH user password] [SETNAME name]] */
@@ -257,17 +257,17 @@ enum step session_hello(struct client *client, const struct command_input *input
                       "authenticate the client and select the RESP protocol version at the "
                       "same time");
     session->version = (enum resp_version)version;
-    session_say_map(client, 7);
-    session_say_pair(client, "server", "redis");
-    session_say_pair(client, "version", SESSION_REDIS_VERSION);
-    session_say_text(client, "proto");
-    session_say_number(client, version);
-    session_say_text(client, "id");
-    session_say_number(client, (int64_t)client->id);
-    session_say_pair(client, "mode", "standalone");
-    session_say_pair(client, "role", "master"); /* every node accepts every request */
-    session_say_text(client, "modules");
-    session_say_array(client, 0);
+    session_reply_map(client, 7);
+    session_reply_pair(client, "server", "redis");
+    session_reply_pair(client, "version", SESSION_REDIS_VERSION);
+    session_reply_text(client, "proto");
+    session_reply_number(client, version);
+    session_reply_text(client, "id");
+    session_reply_number(client, (int64_t)client->id);
+    session_reply_pair(client, "mode", "standalone");
+    session_reply_pair(client, "role", "master"); /* every node accepts every request */
+    session_reply_text(client, "modules");
+    session_reply_array(client, 0);
     return STEP_DONE;
 }
 
@@ -281,7 +281,7 @@ const char *session_try_database(struct client *client, const struct kv_argument
 
     const char *error = argument_number(argument, &number) ? command_check_database(&input, number)
                                                            : command_no_number;
-    client->session->is_astray = error != NULL;
+    client->session->select_failed = error != NULL;
     if (error == NULL)
         *database = (uint32_t)number;
     return error;
@@ -291,13 +291,13 @@ enum step session_select(struct client *client, const struct command_input *inpu
 {
     const char *error = session_try_database(client, ARGUMENT(1), &client->session->database);
 
-    return error == NULL ? say_ok(client) : refuse(client, error);
+    return error == NULL ? reply_ok(client) : refuse(client, error);
 }
 
 enum step session_quit(struct client *client, const struct command_input *input)
 {
     (void)input;
-    session_say(client, KV_REPLY_OK);
+    session_reply(client, KV_REPLY_OK);
     client_end(client);
     return STEP_ENDS;
 }
@@ -312,11 +312,11 @@ enum step session_reset(struct client *client, const struct command_input *input
     client_thaw(client);
     client_begin_login(client);
     session->version = RESP_2;
-    session->is_astray = false;
+    session->select_failed = false;
     session->database = 0;
     session->is_silent = false;
     session->name[0] = '\0';
-    session_say_word(client, "RESET");
+    session_reply_status(client, "RESET");
     return STEP_DONE;
 }
 
@@ -328,11 +328,11 @@ enum step session_time(struct client *client, const struct command_input *input)
     char text[32];
 
     (void)input;
-    session_say_array(client, 2);
+    session_reply_array(client, 2);
     snprintf(text, sizeof text, "%" PRIu64, us / 1000000);
-    session_say_text(client, text);
+    session_reply_text(client, text);
     snprintf(text, sizeof text, "%" PRIu64, us % 1000000);
-    session_say_text(client, text);
+    session_reply_text(client, text);
     return STEP_DONE;
 }
 
@@ -382,7 +382,7 @@ enum step session_cluster(struct client *client, const struct command_input *inp
 /* Accepts only FUNCTION FLUSH, with which valkey's tests begin. */
 enum step session_function(struct client *client, const struct command_input *input)
 {
-    return argument_is(ARGUMENT(1), "flush") ? say_ok(client)
+    return argument_is(ARGUMENT(1), "flush") ? reply_ok(client)
                                              : session_refuse_subcommand(client, input);
 }
 
@@ -394,10 +394,10 @@ enum step session_multi(struct client *client, const struct command_input *input
     if (client->session->is_in_multi)
         return refuse(client, "ERR MULTI calls can not be nested");
     client->session->is_in_multi = true;
-    client->session->was_astray = client->session->is_astray;
+    client->session->select_failed_before = client->session->select_failed;
     client->session->queued_database = client->session->database;
     session_forget_own(client->session);
-    return say_ok(client);
+    return reply_ok(client);
 }
 
 enum step session_discard(struct client *client, const struct command_input *input)
@@ -405,14 +405,14 @@ enum step session_discard(struct client *client, const struct command_input *inp
     (void)input;
     if (!client->session->is_in_multi)
         return refuse(client, "ERR DISCARD without MULTI");
-    client->session->is_astray = false; /* a SELECT that failed was part of the transaction */
+    client->session->select_failed = false; /* a SELECT that failed was part of the transaction */
     session_end_multi(client->session);
-    return say_ok(client);
+    return reply_ok(client);
 }
 
 enum step session_unwatch(struct client *client, const struct command_input *input)
 {
     (void)input;
     session_forget_watched(client->session);
-    return say_ok(client);
+    return reply_ok(client);
 }

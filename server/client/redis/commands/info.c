@@ -19,11 +19,11 @@
 static enum step change_setting(struct client *client, const struct command_input *input)
 {
     if (input->count != 4 || !argument_is(ARGUMENT(2), KEYSPACE_SETTING))
-        session_say_error(client, "ERR CONFIG SET failed - settings are in server.json");
+        session_reply_error(client, "ERR CONFIG SET failed - settings are in server.json");
     else if (!keyspace_set(client->clients, ARGUMENT(3)))
-        session_say_error(client, KEYSPACE_ERROR);
+        session_reply_error(client, KEYSPACE_ERROR);
     else
-        session_say(client, KV_REPLY_OK);
+        session_reply(client, KV_REPLY_OK);
     return STEP_DONE;
 }
 
@@ -63,10 +63,10 @@ static enum step get_settings(struct client *client, const struct command_input 
         is_wanted[i] = is_setting(input, settings[i][0]);
         count += is_wanted[i];
     }
-    session_say_map(client, count);
+    session_reply_map(client, count);
     for (size_t i = 0; i < sizeof settings / sizeof settings[0]; i++)
         if (is_wanted[i])
-            session_say_pair(client, settings[i][0], settings[i][1]);
+            session_reply_pair(client, settings[i][0], settings[i][1]);
     return STEP_DONE;
 }
 
@@ -75,7 +75,7 @@ static enum step reset_counts(struct client *client, const struct command_input 
 {
     (void)input;
     client->clients->counted_before = client->clients->stats;
-    session_say(client, KV_REPLY_OK);
+    session_reply(client, KV_REPLY_OK);
     return STEP_DONE;
 }
 
@@ -88,59 +88,59 @@ const struct subcommand session_config[] = {
 
 /* -- SLOWLOG and LATENCY ----------------------------------------------------------------------- */
 
-static enum step say_none(struct client *client, const struct command_input *input)
+static enum step reply_none(struct client *client, const struct command_input *input)
 {
     (void)input;
-    session_say_array(client, 0);
+    session_reply_array(client, 0);
     return STEP_DONE;
 }
 
-static enum step say_zero(struct client *client, const struct command_input *input)
+static enum step reply_zero(struct client *client, const struct command_input *input)
 {
     (void)input;
-    session_say_number(client, 0);
+    session_reply_number(client, 0);
     return STEP_DONE;
 }
 
-static enum step say_ok(struct client *client, const struct command_input *input)
+static enum step reply_ok(struct client *client, const struct command_input *input)
 {
     (void)input;
-    session_say(client, KV_REPLY_OK);
+    session_reply(client, KV_REPLY_OK);
     return STEP_DONE;
 }
 
 const struct subcommand session_slowlog[] = {
-    { "get", -2, say_none },
-    { "len", 2, say_zero },
-    { "reset", 2, say_ok },
+    { "get", -2, reply_none },
+    { "len", 2, reply_zero },
+    { "reset", 2, reply_ok },
     { .name = NULL },
 };
 
-static enum step say_empty_map(struct client *client, const struct command_input *input)
+static enum step reply_empty_map(struct client *client, const struct command_input *input)
 {
     (void)input;
-    session_say_map(client, 0);
+    session_reply_map(client, 0);
     return STEP_DONE;
 }
 
-static enum step say_line(struct client *client, const char *line)
+static enum step reply_line(struct client *client, const char *line)
 {
-    session_say_lines(client, line, strlen(line));
+    session_reply_lines(client, line, strlen(line));
     return STEP_DONE;
 }
 
 static enum step point_to_metrics(struct client *client, const struct command_input *input)
 {
     (void)input;
-    return say_line(client,
-                    "No latencies are kept here: the metrics have them, and `raftkv status` "
-                    "names what is slow.\n");
+    return reply_line(client,
+                      "No latencies are kept here: the metrics have them, and `raftkv status` "
+                      "names what is slow.\n");
 }
 
 const struct subcommand session_latency[] = {
-    { "doctor", 2, point_to_metrics }, { "histogram", -2, say_empty_map },
-    { "history", 3, say_none },        { "latest", 2, say_none },
-    { "reset", -2, say_zero },         { .name = NULL },
+    { "doctor", 2, point_to_metrics }, { "histogram", -2, reply_empty_map },
+    { "history", 3, reply_none },      { "latest", 2, reply_none },
+    { "reset", -2, reply_zero },       { .name = NULL },
 };
 
 /* -- MEMORY and OBJECT: what is no question to the store --------------------------------------- */
@@ -153,19 +153,20 @@ static enum step ask_status(struct client *client, const struct command_input *i
 static enum step point_to_limits(struct client *client, const struct command_input *input)
 {
     (void)input;
-    return say_line(client, "Memory is limited by StoreBytes and ClientMemoryBytes in server.json. "
-                            "`raftkv status` says so when it runs out.\n");
+    return reply_line(client,
+                      "Memory is limited by StoreBytes and ClientMemoryBytes in server.json. "
+                      "`raftkv status` says so when it runs out.\n");
 }
 
-static enum step say_no_allocator(struct client *client, const struct command_input *input)
+static enum step reply_no_allocator(struct client *client, const struct command_input *input)
 {
     (void)input;
-    return say_line(client, "Stats not supported for the current allocator");
+    return reply_line(client, "Stats not supported for the current allocator");
 }
 
 const struct subcommand session_memory[] = {
-    { "doctor", 2, point_to_limits }, { "malloc-stats", 2, say_no_allocator },
-    { "purge", 2, say_ok }, /* there is nothing to purge */
+    { "doctor", 2, point_to_limits }, { "malloc-stats", 2, reply_no_allocator },
+    { "purge", 2, reply_ok }, /* there is nothing to purge */
     { "stats", 2, ask_status },       { .name = NULL },
 };
 
@@ -388,7 +389,7 @@ static void put_info(struct client *client, const char *lines)
     for (size_t i = 0; i < SECTION_COUNT; i++)
         if (is_wanted(client->session->input, &sections[i]))
             put_section(&text, &sections[i], client, lines);
-    session_say_lines(client, text.bytes, text.size);
+    session_reply_lines(client, text.bytes, text.size);
 }
 
 /* MEMORY STATS */
@@ -407,10 +408,10 @@ static void put_memory(struct client *client, const char *lines)
         { "keys.bytes-per-key", keys == 0 ? 0 : bytes / keys },
     };
 
-    session_say_map(client, sizeof facts / sizeof facts[0]);
+    session_reply_map(client, sizeof facts / sizeof facts[0]);
     for (size_t i = 0; i < sizeof facts / sizeof facts[0]; i++) {
-        session_say_text(client, facts[i].name);
-        session_say_number(client, (int64_t)facts[i].number);
+        session_reply_text(client, facts[i].name);
+        session_reply_number(client, (int64_t)facts[i].number);
     }
 }
 
@@ -428,5 +429,5 @@ void session_put_status(struct client *client, const char *lines)
     else if (argument_is(name, "memory"))
         put_memory(client, lines);
     else
-        session_say_lines(client, lines, strlen(lines));
+        session_reply_lines(client, lines, strlen(lines));
 }

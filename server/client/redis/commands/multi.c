@@ -25,7 +25,7 @@ static size_t growth_of(const struct session_list *list, size_t more)
 }
 
 /* Adds room for one more argument of `size` bytes. */
-static uint8_t *add_room(struct session *session, struct session_list *list, size_t size)
+static uint8_t *append_argument(struct session *session, struct session_list *list, size_t size)
 {
     size_t needed = list->size + kv_argument_size(size);
 
@@ -46,7 +46,7 @@ static void add(struct session *session, struct session_list *list, const void *
 {
     const struct kv_argument argument = { bytes, (uint32_t)size };
 
-    (void)encode_argument(&argument, add_room(session, list, size),
+    (void)encode_argument(&argument, append_argument(session, list, size),
                           &session->client->clients->owner.steps);
 }
 
@@ -63,7 +63,7 @@ static void clear(struct session *session, struct session_list *list)
 
 void session_release_lists(struct session *session)
 {
-    struct session_list *const lists[] = { &session->queued, &session->own, &session->said,
+    struct session_list *const lists[] = { &session->queued, &session->own, &session->replies,
                                            &session->watched, &session->asked };
 
     for (size_t i = 0; i < sizeof lists / sizeof lists[0]; i++) {
@@ -75,13 +75,14 @@ void session_release_lists(struct session *session)
 /* -- Between MULTI and EXEC -------------------------------------------------------------------- */
 
 /* Makes room for `more` bytes of the transaction in the list. Returns NULL, or why there is none. */
-static const char *make_room(struct client *client, const struct session_list *list, size_t more)
+static const char *reserve_memory(struct client *client, const struct session_list *list,
+                                  size_t more)
 {
     const struct session *session = client->session;
 
     if (KV_OP_HEADER_SIZE + session->watched.size + session->queued.size + more > KV_OP_SIZE_MAX)
         return command_too_large;
-    return clients_make_room(client->clients, client, growth_of(list, more)) ? NULL : no_memory;
+    return clients_free_memory(client->clients, client, growth_of(list, more)) ? NULL : no_memory;
 }
 
 /* What follows a refusal is not kept, since EXEC will run nothing. */
@@ -89,20 +90,21 @@ void session_queue(struct client *client, const struct request *request)
 {
     struct session *session = client->session;
     const size_t size = kv_op_size(&request->op);
-    const char *error =
-        session->is_aborted ? NULL : make_room(client, &session->queued, kv_argument_size(size));
+    const char *error = session->is_aborted
+                            ? NULL
+                            : reserve_memory(client, &session->queued, kv_argument_size(size));
 
     session->is_aborted |= error != NULL;
     session->has_script |= request->type == REQUEST_SCRIPT;
     if (session->is_aborted)
         clear(session, &session->queued);
     else
-        encode_inner_op(&request->op, add_room(session, &session->queued, size),
+        encode_inner_op(&request->op, append_argument(session, &session->queued, size),
                         &client->clients->owner.steps);
     if (error != NULL)
-        session_say_error(client, error);
+        session_reply_error(client, error);
     else
-        session_say_word(client, "QUEUED");
+        session_reply_status(client, "QUEUED");
 }
 
 void session_forget_watched(struct session *session)
@@ -113,8 +115,8 @@ void session_forget_watched(struct session *session)
 
 static void forget_queued(struct session *session)
 {
-    session->is_astray |= session->was_astray; /* until a SELECT is carried out */
-    session->was_astray = false;
+    session->select_failed |= session->select_failed_before; /* until a SELECT is carried out */
+    session->select_failed_before = false;
     session->is_in_multi = session->is_aborted = session->has_script = false;
     clear(session, &session->queued);
     session_forget_watched(session);
@@ -135,7 +137,7 @@ void session_end_multi(struct session *session)
  * they do not run if WATCH stops the transaction. The other commands change nothing, but some ask
  * the node, which is not possible in the middle of an answer. So they run when EXEC arrives, and
  * their answers are stored. */
-static const struct kv_argument own_place = { (const uint8_t *)"\0", 1 };
+static const struct kv_argument placeholder = { (const uint8_t *)"\0", 1 };
 
 void session_queue_own(struct client *client, const struct command_input *input)
 {
@@ -148,20 +150,20 @@ void session_queue_own(struct client *client, const struct command_input *input)
         command_add_copy(scratch, &input->arguments[i]);
     if (session->own.size + scratch->size > OWN_BYTES_MAX) {
         session->is_aborted = true;
-        session_say_error(
+        session_reply_error(
             client,
             "ERR a transaction has at most 1 MiB of commands about the connection or the server");
         return;
     }
     add(session, &session->own, scratch->bytes, scratch->size);
     op_begin(input, scratch, KV_OP_LITERAL);
-    command_add(scratch, &own_place);
+    command_add(scratch, &placeholder);
     scratch->op.options = KV_AS_WORD;
     (void)op_make(scratch, &request);
     session_queue(client, &request);
 }
 
-static bool is_for_its_place(const struct kv_argument *encoded)
+static bool runs_at_placeholder(const struct kv_argument *encoded)
 {
     const struct kv_op list = { .arguments = encoded->bytes, .arguments_size = encoded->size };
     struct kv_argument name;
@@ -177,10 +179,10 @@ static void answer_own(struct client *client, const struct command_input *input)
         argument_is(&input->arguments[0], "client") && argument_is(&input->arguments[1], "reply");
 
     if (is_reply) /* the rest of the transaction would lose its answers */
-        session_say_error(client, "ERR CLIENT REPLY is not offered inside a transaction");
-    else if (client->session->said_size > client->clients->limits.output_bytes / 4)
-        session_say_error(client, "ERR answers about the server have at most a quarter of "
-                                  "OutputBytes in one transaction");
+        session_reply_error(client, "ERR CLIENT REPLY is not offered inside a transaction");
+    else if (client->session->replies_size > client->clients->limits.output_bytes / 4)
+        session_reply_error(client, "ERR answers about the server have at most a quarter of "
+                                    "OutputBytes in one transaction");
     else
         (void)command_find(&input->arguments[0])->answer(client, input);
 }
@@ -188,7 +190,7 @@ static void answer_own(struct client *client, const struct command_input *input)
 /* Runs an encoded command. `input` has everything except the arguments. The answer goes to
  * `said`. */
 static void run_own(struct client *client, struct command_input input,
-                    const struct kv_argument *encoded, struct buffer *said)
+                    const struct kv_argument *encoded, struct buffer *replies)
 {
     const struct kv_op list = { .arguments = encoded->bytes, .arguments_size = encoded->size };
     struct kv_argument *arguments = calloc(encoded->size / kv_argument_size(0), sizeof *arguments);
@@ -201,11 +203,11 @@ static void run_own(struct client *client, struct command_input input,
     input.arguments = arguments;
     const struct command_input *exec = client->session->input;
     client->session->input = &input;
-    client->session->aside = said;
+    client->session->aside = replies;
     answer_own(client, &input);
     client->session->aside = NULL;
     client->session->input = exec;
-    client->session->said_size += said->size;
+    client->session->replies_size += replies->size;
     free(arguments);
 }
 
@@ -218,18 +220,18 @@ static void run_all_own(struct client *client, const struct command_input *exec)
     struct kv_argument encoded;
     size_t offset = 0;
 
-    if (session->said.count > 0)
+    if (session->replies.count > 0)
         return;
     while (kv_op_next(&list, &offset, &encoded)) {
-        struct buffer said = { 0 };
-        if (!is_for_its_place(&encoded))
-            run_own(client, *exec, &encoded, &said);
-        add(session, &session->said, buffer_front(&said), said.size);
-        buffer_release(&said);
+        struct buffer replies = { 0 };
+        if (!runs_at_placeholder(&encoded))
+            run_own(client, *exec, &encoded, &replies);
+        add(session, &session->replies, buffer_front(&replies), replies.size);
+        buffer_release(&replies);
     }
 }
 
-bool session_says_own(struct client *client, const struct kv_reply *answer)
+bool session_put_own_reply(struct client *client, const struct kv_reply *answer)
 {
     struct session *session = client->session;
 
@@ -237,21 +239,21 @@ bool session_says_own(struct client *client, const struct kv_reply *answer)
         return false;
     const struct kv_op own = { .arguments = session->own.bytes,
                                .arguments_size = session->own.size };
-    const struct kv_op all_said = { .arguments = session->said.bytes,
-                                    .arguments_size = session->said.size };
-    struct kv_argument encoded, said;
+    const struct kv_op all_replies = { .arguments = session->replies.bytes,
+                                       .arguments_size = session->replies.size };
+    struct kv_argument encoded, replies;
 
-    if (answer->size != own_place.size || *answer->bytes != *own_place.bytes ||
+    if (answer->size != placeholder.size || *answer->bytes != *placeholder.bytes ||
         !kv_op_next(&own, &session->own_offset, &encoded) ||
-        !kv_op_next(&all_said, &session->said_offset, &said))
+        !kv_op_next(&all_replies, &session->replies_offset, &replies))
         return false;
-    if (is_for_its_place(&encoded)) {
+    if (runs_at_placeholder(&encoded)) {
         struct buffer now = { 0 };
         run_own(client, (struct command_input){ 0 }, &encoded, &now);
         session_put(client, buffer_front(&now), now.size);
         buffer_release(&now);
     } else {
-        session_put(client, said.bytes, said.size);
+        session_put(client, replies.bytes, replies.size);
     }
     return true;
 }
@@ -259,8 +261,8 @@ bool session_says_own(struct client *client, const struct kv_reply *answer)
 void session_forget_own(struct session *session)
 {
     clear(session, &session->own);
-    clear(session, &session->said);
-    session->own_offset = session->said_offset = session->said_size = 0;
+    clear(session, &session->replies);
+    session->own_offset = session->replies_offset = session->replies_size = 0;
 }
 
 /* -- EXEC -------------------------------------------------------------------------------------- */
@@ -272,17 +274,17 @@ enum step session_exec(struct client *client, const struct command_input *input)
     struct request request = { 0 };
 
     if (!session->is_in_multi) {
-        session_say_error(client, "ERR EXEC without MULTI");
+        session_reply_error(client, "ERR EXEC without MULTI");
         return STEP_DONE;
     }
     if (session->is_aborted) {
         session_end_multi(session);
-        session_say_error(client, "EXECABORT Transaction discarded because of previous errors.");
+        session_reply_error(client, "EXECABORT Transaction discarded because of previous errors.");
         return STEP_DONE;
     }
     if (session->is_watch_refused) {
         session_end_multi(session);
-        session_say(client, KV_REPLY_NULL_ARRAY);
+        session_reply(client, KV_REPLY_NULL_ARRAY);
         return STEP_DONE;
     }
     run_all_own(client, input);
@@ -303,7 +305,7 @@ enum step session_exec(struct client *client, const struct command_input *input)
                                             : op_make(scratch, &request);
     if (error != NULL) {
         session_end_multi(session);
-        session_say_error(client, error);
+        session_reply_error(client, error);
         return STEP_DONE;
     }
     /* Without an answer, this layer would not know whether its own commands must run. */
@@ -317,7 +319,7 @@ enum step session_exec(struct client *client, const struct command_input *input)
     }
     forget_queued(session);
     /* What follows is about the database that the transaction has selected. */
-    if (session->queued_database != session->database || session->is_astray)
+    if (session->queued_database != session->database || session->select_failed)
         client->waits_for_all = client->outstanding > 0;
     return step;
 }
@@ -346,7 +348,7 @@ enum step session_ask_about(struct client *client, const struct command_input *i
 static enum step refuse_watch(struct client *client, const char *error)
 {
     client->session->is_watch_refused = true;
-    session_say_error(client, error);
+    session_reply_error(client, error);
     return STEP_DONE;
 }
 
@@ -357,34 +359,34 @@ enum step session_watch(struct client *client, const struct command_input *input
     struct request request = { 0 };
 
     if (session->is_in_multi) { /* as in Redis, the transaction goes on */
-        session_say_error(client, "ERR WATCH inside MULTI is not allowed");
+        session_reply_error(client, "ERR WATCH inside MULTI is not allowed");
         return STEP_DONE;
     }
     size_t size = 0;
     for (uint32_t i = 1; command_has(input, i); i++)
         size += kv_argument_size(input->arguments[i].size) + kv_argument_size(KV_WATCHED_SIZE_MAX);
-    const char *error = make_room(client, &session->watched, size);
+    const char *error = reserve_memory(client, &session->watched, size);
     if (error != NULL)
         return refuse_watch(client, error);
-    session->on_told = NULL;
+    session->on_reply = NULL;
     op_begin(input, scratch, KV_OP_WATCH);
     command_add_all(input, scratch, 1);
     error = op_make(scratch, &request);
     if (error != NULL)
         return refuse_watch(client, error);
-    error = rights_check_op(client->rights, session->last, scratch, &request);
+    error = acl_check_op(client->acl, session->last, scratch, &request);
     if (error != NULL) {
-        session_note_denied(client, "key", &scratch->denied, NULL);
+        acl_log_add(client, "key", &scratch->denied, NULL);
         return refuse_watch(client, error);
     }
     return session_ask_about(client, input, &request);
 }
 
-bool session_hears(struct session *session, const struct kv_reply *answer)
+bool session_consumes_reply(struct session *session, const struct kv_reply *answer)
 {
     if (session->asked.count == 0)
         return false;
-    if (session->on_told == NULL &&
+    if (session->on_reply == NULL &&
         (answer->type == KV_REPLY_ERROR_TEXT || answer->type == KV_REPLY_ERROR)) {
         session->is_watch_refused = true;
         session->asked.count = 0;
@@ -396,7 +398,7 @@ bool session_hears(struct session *session, const struct kv_reply *answer)
         .arguments_size = session->asked.size,
     };
     struct kv_argument key;
-    if (session->on_told != NULL || answer->type != KV_REPLY_NUMBER ||
+    if (session->on_reply != NULL || answer->type != KV_REPLY_NUMBER ||
         !kv_op_next(&keys, &session->asked_offset, &key))
         return true;
     uint8_t version[KV_WATCHED_SIZE_MAX];

@@ -70,13 +70,13 @@ static const char *why_not(struct client *client, const struct command_input *in
     for (uint32_t i = 1; command_has(input, i); i++) {
         if (input->arguments[i].size > KV_CHANNEL_SIZE_MAX)
             return command_channel_too_long;
-        if (!rights_may_hear(client->rights, &input->arguments[i], kind_of(input) == OF_PATTERNS)) {
-            session_note_denied(client, "channel", &input->arguments[i], NULL);
-            return rights_no_channel;
+        if (!acl_may_subscribe(client->acl, &input->arguments[i], kind_of(input) == OF_PATTERNS)) {
+            acl_log_add(client, "channel", &input->arguments[i], NULL);
+            return acl_no_channel;
         }
         size += sizeof(struct topic) + sizeof(struct subscription) + input->arguments[i].size;
     }
-    return clients_make_room(client->clients, client, size)
+    return clients_free_memory(client->clients, client, size)
                ? NULL
                : "OOM memory for clients is used up (ClientMemoryBytes)";
 }
@@ -89,8 +89,8 @@ static void join(struct client *client, enum subscription_kind kind, const struc
 
 static void deny(struct client *client, const char *error, const struct kv_argument *object)
 {
-    session_note_denied(client, rights_reason(error), object, NULL);
-    session_say_error(client, error);
+    acl_log_add(client, acl_denial_reason(error), object, NULL);
+    session_reply_error(client, error);
 }
 
 /* Subscribes to the channels that the client has asked for, and confirms them. Its rights may have
@@ -104,9 +104,9 @@ static void end_subscribe(struct client *client)
     };
     struct kv_argument name = { (const uint8_t *)session->last->name,
                                 (uint32_t)strlen(session->last->name) };
-    const struct command_input input = { .arguments = &name, .count = 1, .rights = client->rights };
+    const struct command_input input = { .arguments = &name, .count = 1, .rights = client->acl };
     const char *error =
-        rights_check_command(session->last, &input, &client->clients->redis->memory.scratch);
+        acl_check_command(session->last, &input, &client->clients->redis->memory.scratch);
     size_t offset = 0;
 
     if (error != NULL) {
@@ -114,10 +114,10 @@ static void end_subscribe(struct client *client)
         return;
     }
     while (kv_op_next(&names, &offset, &name))
-        if (rights_may_hear(client->rights, &name, session->subscribes_to == OF_PATTERNS))
+        if (acl_may_subscribe(client->acl, &name, session->subscribes_to == OF_PATTERNS))
             join(client, session->subscribes_to, &name);
         else
-            deny(client, rights_no_channel, &name);
+            deny(client, acl_no_channel, &name);
 }
 
 /* The question has an answer when this node has applied all that was acknowledged before it. So the
@@ -130,7 +130,7 @@ enum step session_subscribe(struct client *client, const struct command_input *i
     bool are_events = true;
 
     if (error != NULL) {
-        session_say_error(client, error);
+        session_reply_error(client, error);
         return STEP_DONE;
     }
     for (uint32_t i = 1; command_has(input, i); i++)
@@ -141,7 +141,7 @@ enum step session_subscribe(struct client *client, const struct command_input *i
         client_queue_flush(client);
         return STEP_DONE;
     }
-    client->session->on_told = end_subscribe;
+    client->session->on_reply = end_subscribe;
     client->session->subscribes_to = kind_of(input);
     op_begin(input, scratch, KV_OP_LITERAL);
     command_add(scratch, &(struct kv_argument){ (const uint8_t *)"", 0 });
@@ -195,14 +195,14 @@ enum step session_unsubscribe(struct client *client, const struct command_input 
     return STEP_DONE;
 }
 
-bool session_may_hear_all(const struct client *client)
+bool session_may_keep_subscriptions(const struct client *client)
 {
     const struct list_link *all = &client->session->subscriptions;
 
     for (const struct list_link *at = all->next; at != all; at = at->next) {
         const struct topic *topic = IN_SESSION(at)->topic;
         const struct kv_argument name = { topic->name, topic->size };
-        if (!rights_may_hear(client->rights, &name, topic->kind == OF_PATTERNS))
+        if (!acl_may_subscribe(client->acl, &name, topic->kind == OF_PATTERNS))
             return false;
     }
     return true;
@@ -238,26 +238,26 @@ static bool is_asked(const struct topic *topic, const struct command_input *inpu
 }
 
 /* CHANNELS, SHARDCHANNELS [pattern] */
-static enum step say_channels(struct client *client, const struct command_input *input)
+static enum step reply_channels(struct client *client, const struct command_input *input)
 {
     const struct list_link *all = &client->clients->redis->subscriptions->all[kind_asked(input)];
     int64_t count = 0;
 
     if (input->count > 3 || (input->count == 3 && input->arguments[2].size > KV_CHANNEL_SIZE_MAX)) {
-        session_say_error(client,
-                          input->count > 3 ? command_syntax_error : command_channel_too_long);
+        session_reply_error(client,
+                            input->count > 3 ? command_syntax_error : command_channel_too_long);
         return STEP_DONE;
     }
     for (const struct list_link *at = all->next; at != all; at = at->next)
         count += is_asked(IN_KIND(at), input);
-    session_say_array(client, count);
+    session_reply_array(client, count);
     for (const struct list_link *at = all->next; at != all; at = at->next)
         if (is_asked(IN_KIND(at), input))
-            session_say_bytes(client, IN_KIND(at)->name, IN_KIND(at)->size);
+            session_reply_bytes(client, IN_KIND(at)->name, IN_KIND(at)->size);
     return STEP_DONE;
 }
 
-/* The names as in struct client_audience. */
+/* The names as in struct subscriber_counts. */
 static struct buffer encode_names(const struct command_input *input)
 {
     struct buffer names = { 0 };
@@ -276,51 +276,52 @@ static struct buffer encode_names(const struct command_input *input)
 
 /* Counts the subscribers at all nodes; in a transaction, at this one, since that cannot wait. Returns
  * false if those at others are not known yet. */
-static bool count_audience(struct client *client, struct client_audience *audience)
+static bool count_subscribers_everywhere(struct client *client, struct subscriber_counts *counts)
 {
     const struct clients_owner *owner = &client->clients->owner;
 
-    if (client->session->aside == NULL && audience->count > 0 && owner->add_audience != NULL &&
-        !owner->add_audience(owner->context, audience))
+    if (client->session->aside == NULL && counts->count > 0 &&
+        owner->add_subscriber_counts != NULL &&
+        !owner->add_subscriber_counts(owner->context, counts))
         return false;
-    clients_add_audience(client->clients, audience);
+    clients_add_subscriber_counts(client->clients, counts);
     return true;
 }
 
-static void say_audience(struct client *client, const struct command_input *input,
-                         const struct client_audience *audience)
+static void reply_audience(struct client *client, const struct command_input *input,
+                           const struct subscriber_counts *counts)
 {
-    session_say_array(client, 2 * (int64_t)audience->count);
-    for (uint32_t i = 0; i < audience->count; i++) {
-        session_say_bytes(client, input->arguments[i + 2].bytes, input->arguments[i + 2].size);
-        session_say_number(client, audience->subscribers[i]);
+    session_reply_array(client, 2 * (int64_t)counts->count);
+    for (uint32_t i = 0; i < counts->count; i++) {
+        session_reply_bytes(client, input->arguments[i + 2].bytes, input->arguments[i + 2].size);
+        session_reply_number(client, counts->subscribers[i]);
     }
 }
 
 /* NUMSUB, SHARDNUMSUB [channel…] */
-static enum step say_counts(struct client *client, const struct command_input *input)
+static enum step reply_counts(struct client *client, const struct command_input *input)
 {
     struct buffer names = encode_names(input);
-    struct client_audience audience = {
+    struct subscriber_counts counts = {
         .request = client_request_number(client),
         .is_sharded = kind_asked(input) == OF_SHARDS,
         .count = input->count - 2,
         .size = (uint32_t)names.size,
         .channels = buffer_front(&names),
-        .subscribers = calloc(input->count, sizeof *audience.subscribers),
+        .subscribers = calloc(input->count, sizeof *counts.subscribers),
     };
     enum step step = STEP_DONE;
 
-    if (audience.subscribers == NULL)
+    if (counts.subscribers == NULL)
         abort();
-    if (names.size > CLIENT_AUDIENCE_BYTES_MAX)
-        session_say_error(client, "ERR the names of the channels have more than 64 KiB: ask for "
-                                  "fewer at a time");
-    else if (count_audience(client, &audience))
-        say_audience(client, input, &audience);
+    if (names.size > SUBSCRIBER_COUNTS_BYTES_MAX)
+        session_reply_error(client, "ERR the names of the channels have more than 64 KiB: ask for "
+                                    "fewer at a time");
+    else if (count_subscribers_everywhere(client, &counts))
+        reply_audience(client, input, &counts);
     else
         step = STEP_HELD;
-    free(audience.subscribers);
+    free(counts.subscribers);
     buffer_release(&names);
     return step;
 }
@@ -329,13 +330,13 @@ static enum step say_counts(struct client *client, const struct command_input *i
 static enum step count_patterns(struct client *client, const struct command_input *input)
 {
     (void)input;
-    session_say_number(client,
-                       (int64_t)client->clients->redis->subscriptions->topic_count[OF_PATTERNS]);
+    session_reply_number(client,
+                         (int64_t)client->clients->redis->subscriptions->topic_count[OF_PATTERNS]);
     return STEP_DONE;
 }
 
 const struct subcommand session_pubsub[] = {
-    { "channels", -2, say_channels },  { "numpat", 2, count_patterns },
-    { "numsub", -2, say_counts },      { "shardchannels", -2, say_channels },
-    { "shardnumsub", -2, say_counts }, { .name = NULL },
+    { "channels", -2, reply_channels },  { "numpat", 2, count_patterns },
+    { "numsub", -2, reply_counts },      { "shardchannels", -2, reply_channels },
+    { "shardnumsub", -2, reply_counts }, { .name = NULL },
 };

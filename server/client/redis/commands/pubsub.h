@@ -7,7 +7,7 @@
 /* Each for channels, patterns and sharded channels. */
 session_answer session_subscribe, session_unsubscribe;
 /* Whether the user may still subscribe to all that the client has subscribed to. */
-bool session_may_hear_all(const struct client *client);
+bool session_may_keep_subscriptions(const struct client *client);
 void session_unsubscribe_all(struct client *client); /* without an answer */
 
 extern const struct subcommand session_pubsub[];

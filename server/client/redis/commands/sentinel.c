@@ -72,39 +72,39 @@ static void read_members(const char *text, uint64_t own_id, struct member_lines 
                                            : members->count - 1; /* this node was removed: any */
 }
 
-static void say_place(struct client *client, const struct member_line *member)
+static void reply_host_and_port(struct client *client, const struct member_line *member)
 {
-    session_say_text(client, member->host);
-    session_say_text(client, member->port);
+    session_reply_text(client, member->host);
+    session_reply_text(client, member->port);
 }
 
 /* -- ROLE, WAIT -------------------------------------------------------------------------------- */
 
 /* Every node accepts writes, so each says that it is the master and the others are its replicas. */
-static void say_role(struct client *client, const struct member_lines *members)
+static void reply_role(struct client *client, const struct member_lines *members)
 {
-    session_say_array(client, 3);
-    session_say_text(client, "master");
-    session_say_number(client, 0);
-    session_say_array(client, members->count - (members->own >= 0));
+    session_reply_array(client, 3);
+    session_reply_text(client, "master");
+    session_reply_number(client, 0);
+    session_reply_array(client, members->count - (members->own >= 0));
     for (int i = 0; i < members->count; i++) {
         if (i == members->own)
             continue;
-        session_say_array(client, 3);
-        say_place(client, &members->items[i]);
-        session_say_text(client, "0");
+        session_reply_array(client, 3);
+        reply_host_and_port(client, &members->items[i]);
+        session_reply_text(client, "0");
     }
 }
 
 /* All writes of this connection are answered, so a majority has them on disk. The answer is the
  * number of other nodes in that majority. */
-static void say_copies(struct client *client, const struct member_lines *members, bool with_own)
+static void reply_copies(struct client *client, const struct member_lines *members, bool with_own)
 {
     if (with_own) {
-        session_say_array(client, 2);
-        session_say_number(client, 1);
+        session_reply_array(client, 2);
+        session_reply_number(client, 1);
     }
-    session_say_number(client, members->voters / 2);
+    session_reply_number(client, members->voters / 2);
 }
 
 /* -- The service ------------------------------------------------------------------------------- */
@@ -199,11 +199,11 @@ static void describe(struct client *client, const struct member_lines *members, 
 {
     const struct member_line *member = &members->items[i];
     const struct member_line *master = kind == REPLICA ? &members->items[members->master] : member;
-    char place[sizeof member->host + sizeof member->port], run_id[SESSION_RUN_ID_SIZE], others[16],
-        quorum[16];
+    char address[sizeof member->host + sizeof member->port], run_id[SESSION_RUN_ID_SIZE],
+        others[16], quorum[16];
     const char *const facts[FACT_COUNT] = {
         [NAME] = kind == MASTER    ? service_of(client->clients)
-                 : kind == REPLICA ? place
+                 : kind == REPLICA ? address
                                    : run_id,
         [HOST] = member->host,
         [PORT] = member->port,
@@ -218,29 +218,29 @@ static void describe(struct client *client, const struct member_lines *members, 
     };
     int64_t count = 0;
 
-    snprintf(place, sizeof place, "%s:%s", member->host, member->port);
+    snprintf(address, sizeof address, "%s:%s", member->host, member->port);
     session_print_run_id(strtoull(member->id, NULL, 10), run_id);
     snprintf(others, sizeof others, "%d", members->count - 1);
     snprintf(quorum, sizeof quorum, "%d", members->voters / 2 + 1);
     for (size_t n = 0; n < FIELD_COUNT; n++)
         count += (fields[n].kinds & kind) != 0;
-    session_say_map(client, count);
+    session_reply_map(client, count);
     for (size_t n = 0; n < FIELD_COUNT; n++)
         if ((fields[n].kinds & kind) != 0)
-            session_say_pair(client, fields[n].name,
-                             fields[n].fact == CONSTANT ? fields[n].constant
-                                                        : facts[fields[n].fact]);
+            session_reply_pair(client, fields[n].name,
+                               fields[n].fact == CONSTANT ? fields[n].constant
+                                                          : facts[fields[n].fact]);
 }
 
 /* Lists all members except one, and except those that are known to be down. */
-static enum step say_others(struct client *client, const struct member_lines *members, int one,
-                            unsigned kind)
+static enum step reply_others(struct client *client, const struct member_lines *members, int one,
+                              unsigned kind)
 {
     int64_t count = 0;
 
     for (int i = 0; i < members->count; i++)
         count += i != one && !members->items[i].is_down;
-    session_say_array(client, count);
+    session_reply_array(client, count);
     for (int i = 0; i < members->count; i++)
         if (i != one && !members->items[i].is_down)
             describe(client, members, i, kind);
@@ -259,7 +259,7 @@ static bool refuse_name(struct client *client, const struct kv_argument *name)
 {
     if (members_of(client)->count > 0 && is_served(client->clients, name))
         return false;
-    session_say_error(client, "ERR No such master with that name");
+    session_reply_error(client, "ERR No such master with that name");
     return true;
 }
 
@@ -268,56 +268,56 @@ static bool refuse_master(struct client *client, const struct kv_argument *name)
     if (refuse_name(client, name))
         return true;
     if (members_of(client)->master < 0)
-        session_say_error(client, "NOQUORUM no leader is known");
+        session_reply_error(client, "NOQUORUM no leader is known");
     return members_of(client)->master < 0;
 }
 
-static enum step say_address(struct client *client, const struct command_input *input)
+static enum step reply_address(struct client *client, const struct command_input *input)
 {
     const struct member_lines *members = members_of(client);
 
     if (members->master < 0 || !is_served(client->clients, ARGUMENT(2))) {
-        session_say(client, KV_REPLY_NULL_ARRAY);
+        session_reply(client, KV_REPLY_NULL_ARRAY);
         return STEP_DONE;
     }
-    session_say_array(client, 2);
-    say_place(client, &members->items[members->master]);
+    session_reply_array(client, 2);
+    reply_host_and_port(client, &members->items[members->master]);
     return STEP_DONE;
 }
 
-static enum step say_master(struct client *client, const struct command_input *input)
+static enum step reply_master(struct client *client, const struct command_input *input)
 {
     if (!refuse_master(client, ARGUMENT(2)))
         describe(client, members_of(client), members_of(client)->master, MASTER);
     return STEP_DONE;
 }
 
-static enum step say_masters(struct client *client, const struct command_input *input)
+static enum step reply_masters(struct client *client, const struct command_input *input)
 {
     const struct member_lines *members = members_of(client);
 
     (void)input;
-    session_say_array(client, members->master >= 0);
+    session_reply_array(client, members->master >= 0);
     if (members->master >= 0)
         describe(client, members, members->master, MASTER);
     return STEP_DONE;
 }
 
-static enum step say_replicas(struct client *client, const struct command_input *input)
+static enum step reply_replicas(struct client *client, const struct command_input *input)
 {
     const struct member_lines *members = members_of(client);
 
     return refuse_master(client, ARGUMENT(2))
                ? STEP_DONE
-               : say_others(client, members, members->master, REPLICA);
+               : reply_others(client, members, members->master, REPLICA);
 }
 
-static enum step say_sentinels(struct client *client, const struct command_input *input)
+static enum step reply_sentinels(struct client *client, const struct command_input *input)
 {
     const struct member_lines *members = members_of(client);
 
     return refuse_name(client, ARGUMENT(2)) ? STEP_DONE
-                                            : say_others(client, members, members->own, SENTINEL);
+                                            : reply_others(client, members, members->own, SENTINEL);
 }
 
 static enum step check_quorum(struct client *client, const struct command_input *input)
@@ -325,19 +325,19 @@ static enum step check_quorum(struct client *client, const struct command_input 
     if (refuse_name(client, ARGUMENT(2)))
         return STEP_DONE;
     if (members_of(client)->leader >= 0)
-        session_say_word(client, "OK");
+        session_reply_status(client, "OK");
     else
-        session_say_error(client, "NOQUORUM no leader is known");
+        session_reply_error(client, "NOQUORUM no leader is known");
     return STEP_DONE;
 }
 
-static enum step say_own_id(struct client *client, const struct command_input *input)
+static enum step reply_own_id(struct client *client, const struct command_input *input)
 {
     char run_id[SESSION_RUN_ID_SIZE];
 
     (void)input;
     session_print_run_id(members_of(client)->own_id, run_id);
-    session_say_text(client, run_id);
+    session_reply_text(client, run_id);
     return STEP_DONE;
 }
 
@@ -348,8 +348,8 @@ static enum step reset_masters(struct client *client, const struct command_input
     const char *service = service_of(client->clients);
     struct glob glob = { ARGUMENT(2)->bytes, ARGUMENT(2)->size, UINT64_MAX };
 
-    session_say_number(client,
-                       glob_matches(&glob, (const uint8_t *)service, (uint32_t)strlen(service)));
+    session_reply_number(client,
+                         glob_matches(&glob, (const uint8_t *)service, (uint32_t)strlen(service)));
     return STEP_DONE;
 }
 
@@ -357,21 +357,21 @@ static enum step reset_masters(struct client *client, const struct command_input
 static enum step flush_nothing(struct client *client, const struct command_input *input)
 {
     (void)input;
-    session_say(client, KV_REPLY_OK);
+    session_reply(client, KV_REPLY_OK);
     return STEP_DONE;
 }
 
 const struct subcommand session_sentinel[] = {
     { "ckquorum", 3, check_quorum },
     { "flushconfig", 2, flush_nothing },
-    { "get-master-addr-by-name", 3, say_address },
-    { "master", 3, say_master },
-    { "masters", 2, say_masters },
-    { "myid", 2, say_own_id },
-    { "replicas", 3, say_replicas },
+    { "get-master-addr-by-name", 3, reply_address },
+    { "master", 3, reply_master },
+    { "masters", 2, reply_masters },
+    { "myid", 2, reply_own_id },
+    { "replicas", 3, reply_replicas },
     { "reset", 3, reset_masters },
-    { "sentinels", 3, say_sentinels },
-    { "slaves", 3, say_replicas },
+    { "sentinels", 3, reply_sentinels },
+    { "slaves", 3, reply_replicas },
     { .name = NULL },
 };
 
@@ -387,34 +387,34 @@ void session_put_members(struct client *client, const char *lines, uint64_t own_
     if (client->clients->redis->why_leaderless != NULL)
         members.leader = members.master = -1;
     if (argument_is(name, "role")) {
-        say_role(client, &members);
+        reply_role(client, &members);
     } else if (argument_is(name, "sentinel")) {
         session->members = &members;
         (void)session_run_subcommand(client, session->input);
         session->members = NULL;
     } else {
-        say_copies(client, &members, argument_is(name, "waitaof"));
+        reply_copies(client, &members, argument_is(name, "waitaof"));
     }
 }
 
 /* -- Events ------------------------------------------------------------------------------------ */
 
-void clients_tell_leader(struct clients *clients, const char *place)
+void clients_announce_leader(struct clients *clients, const char *address)
 {
     struct sentinel *sentinel = &clients->redis->sentinel;
     const char *asked = sentinel->asked, *service = service_of(clients);
     char message[2 * sizeof sentinel->leader + SENTINEL_SERVICE_MAX + 2];
 
-    if (strcmp(sentinel->leader, place) == 0)
+    if (strcmp(sentinel->leader, address) == 0)
         return;
     if (clients->limits.service == NULL && asked[0] != '\0')
         service = asked; /* clients expect the name that they have asked for */
-    snprintf(message, sizeof message, "%s %s %s", service, sentinel->leader, place);
+    snprintf(message, sizeof message, "%s %s %s", service, sentinel->leader, address);
     const struct kv_message event = {
         .channel = { (const uint8_t *)"+switch-master", strlen("+switch-master") },
         .text = { (const uint8_t *)message, (uint32_t)strlen(message) },
     };
     if (sentinel->leader[0] != '\0')
         clients_publish(clients, &event);
-    snprintf(sentinel->leader, sizeof sentinel->leader, "%s", place);
+    snprintf(sentinel->leader, sizeof sentinel->leader, "%s", address);
 }

@@ -37,7 +37,7 @@ bool keyspace_set(struct clients *clients, const struct kv_argument *setting)
         events |= bits_of(setting->bytes[i]);
     }
     clients->redis->events = events;
-    clients->redis->subscriptions->all_hear_events = true;
+    clients->redis->subscriptions->all_get_events = true;
     return true;
 }
 
@@ -71,7 +71,7 @@ bool clients_want_events(const struct clients *clients)
            (clients->redis->events & (IN_KEYSPACE | IN_KEYEVENT)) != 0;
 }
 
-void clients_tell_event(struct clients *clients, const struct kv_event *event)
+void clients_notify_keyspace_event(struct clients *clients, const struct kv_event *event)
 {
     uint8_t bytes[CHANNEL_FRONT_MAX + KV_KEY_SIZE_MAX];
     struct kv_argument channel = { .bytes = bytes };
@@ -86,11 +86,11 @@ void clients_tell_event(struct clients *clients, const struct kv_event *event)
                                           "__keyspace@%u__:", (unsigned)event->database);
         memcpy(bytes + channel.size, event->key.bytes, event->key.size);
         channel.size += event->key.size;
-        subscriptions_tell(clients, MESSAGE_EVENT, &channel, &name);
+        subscriptions_publish(clients, MESSAGE_EVENT, &channel, &name);
     }
     if ((clients->redis->events & IN_KEYEVENT) != 0) {
         channel.size = (uint32_t)snprintf((char *)bytes, sizeof bytes, "__keyevent@%u__:%s",
                                           (unsigned)event->database, event->name);
-        subscriptions_tell(clients, MESSAGE_EVENT, &channel, &event->key);
+        subscriptions_publish(clients, MESSAGE_EVENT, &channel, &event->key);
     }
 }

@@ -198,10 +198,10 @@ static struct topic *make_topic(struct clients *clients, enum subscription_kind 
     topic->size = name->size;
     topic->passed = current(subscriptions);
     memcpy(topic->name, name->bytes, name->size);
-    topic->hears_events = kind != OF_SHARDS && name->size >= strlen(EVENT_PREFIX) &&
-                          memcmp(name->bytes, EVENT_PREFIX, strlen(EVENT_PREFIX)) == 0;
+    topic->gets_events = kind != OF_SHARDS && name->size >= strlen(EVENT_PREFIX) &&
+                         memcmp(name->bytes, EVENT_PREFIX, strlen(EVENT_PREFIX)) == 0;
     subscriptions->topic_count[kind]++;
-    *event_topics(subscriptions, kind) += topic->hears_events;
+    *event_topics(subscriptions, kind) += topic->gets_events;
     list_init(&topic->subscriptions);
     list_append(&subscriptions->all[kind], &topic->in_kind);
     insert(&subscriptions->topics, &topic->in_topics, hash_topic(subscriptions, kind, name));
@@ -252,7 +252,7 @@ void subscriptions_remove(struct client *client, struct subscription *subscripti
     if (--topic->count > 0)
         return;
     subscriptions->topic_count[topic->kind]--;
-    *event_topics(subscriptions, topic->kind) -= topic->hears_events;
+    *event_topics(subscriptions, topic->kind) -= topic->gets_events;
     take_out(&subscriptions->topics, &topic->in_topics);
     list_remove(&topic->in_kind);
     clients->input_memory -= sizeof *topic + topic->size;
@@ -263,7 +263,7 @@ void subscriptions_remove(struct client *client, struct subscription *subscripti
 
 bool subscriptions_have_patterns(const struct subscriptions *subscriptions, enum message_type type)
 {
-    if (type == MESSAGE_EVENT && !subscriptions->all_hear_events)
+    if (type == MESSAGE_EVENT && !subscriptions->all_get_events)
         return subscriptions->event_patterns > 0;
     return type != MESSAGE_SHARDED && subscriptions->topic_count[OF_PATTERNS] > 0;
 }
@@ -272,8 +272,7 @@ static bool matches(const struct subscriptions *subscriptions, const struct topi
                     enum message_type type, const struct kv_argument *channel, uint64_t *compared)
 {
     struct glob glob = { pattern->name, pattern->size, UINT64_MAX };
-    bool may_match =
-        type != MESSAGE_EVENT || pattern->hears_events || subscriptions->all_hear_events;
+    bool may_match = type != MESSAGE_EVENT || pattern->gets_events || subscriptions->all_get_events;
     bool is_match = may_match && glob_matches(&glob, channel->bytes, channel->size);
 
     *compared += COMPARED_A_PATTERN + (UINT64_MAX - glob.steps);
@@ -321,18 +320,18 @@ void clients_count_subscribers(const struct clients *clients, struct kv_reply *a
     };
 }
 
-void clients_add_audience(const struct clients *clients, struct client_audience *audience)
+void clients_add_subscriber_counts(const struct clients *clients, struct subscriber_counts *counts)
 {
-    const enum subscription_kind kind = audience->is_sharded ? OF_SHARDS : OF_CHANNELS;
-    const uint8_t *at = audience->channels;
-    size_t left = audience->size;
+    const enum subscription_kind kind = counts->is_sharded ? OF_SHARDS : OF_CHANNELS;
+    const uint8_t *at = counts->channels;
+    size_t left = counts->size;
 
-    for (uint32_t i = 0; i < audience->count && left >= sizeof(uint32_t); i++) {
+    for (uint32_t i = 0; i < counts->count && left >= sizeof(uint32_t); i++) {
         const struct kv_argument name = { at + sizeof(uint32_t), load_u32(at) };
         left -= sizeof(uint32_t);
         if (name.size > left)
             return;
-        audience->subscribers[i] +=
+        counts->subscribers[i] +=
             (uint32_t)subscriptions_of(clients->redis->subscriptions, kind, &name);
         left -= name.size;
         at = name.bytes + name.size;
@@ -350,8 +349,8 @@ static size_t put_bulk(uint8_t *to, const struct kv_argument *bytes, struct step
     return (size_t)size + bytes->size + 2;
 }
 
-void subscriptions_tell(struct clients *clients, enum message_type type,
-                        const struct kv_argument *channel, const struct kv_argument *text)
+void subscriptions_publish(struct clients *clients, enum message_type type,
+                           const struct kv_argument *channel, const struct kv_argument *text)
 {
     struct subscriptions *subscriptions = clients->redis->subscriptions;
     const size_t size_max = 40 + (size_t)channel->size + text->size;
@@ -381,8 +380,8 @@ void subscriptions_tell(struct clients *clients, enum message_type type,
 
 void clients_publish(struct clients *clients, const struct kv_message *message)
 {
-    subscriptions_tell(clients, message->is_sharded ? MESSAGE_SHARDED : MESSAGE_PLAIN,
-                       &message->channel, &message->text);
+    subscriptions_publish(clients, message->is_sharded ? MESSAGE_SHARDED : MESSAGE_PLAIN,
+                          &message->channel, &message->text);
 }
 
 static void drop_first(struct clients *clients)
@@ -412,7 +411,8 @@ static size_t put_head(const struct topic *topic, uint8_t *head)
     return size;
 }
 
-static void tell(struct client *client, const struct message *message, uint8_t *head, size_t size)
+static void deliver(struct client *client, const struct message *message, uint8_t *head,
+                    size_t size)
 {
     if (client->is_ending)
         return;
@@ -432,18 +432,18 @@ static void tell(struct client *client, const struct message *message, uint8_t *
 }
 
 /* An event names a key, so it is for those who may read that. */
-static bool may_hear(const struct client *client, const struct message *message, uint64_t *steps)
+static bool may_receive(const struct client *client, const struct message *message, uint64_t *steps)
 {
-    if (message->type != MESSAGE_EVENT || client->rights == NULL)
+    if (message->type != MESSAGE_EVENT || client->acl == NULL)
         return true;
-    *steps += (client->rights->size + message->key.size) / COMPARED_A_STEP;
-    return rights_may_read(client->rights, &message->key);
+    *steps += (client->acl->size + message->key.size) / COMPARED_A_STEP;
+    return acl_may_read(client->acl, &message->key);
 }
 
 /* Tells the message to subscribers of a topic, at least to one. Those that have been told go to the
  * end of the list, where new ones are added too. So the others are always in front, whoever leaves.
  * Returns whether all have been told. */
-static bool tell_topic(struct topic *topic, const struct message *message, uint64_t *steps)
+static bool deliver_to_topic(struct topic *topic, const struct message *message, uint64_t *steps)
 {
     const size_t copied = message->size < LENT_SIZE_MIN ? message->size : 0;
     struct list_link *all = &topic->subscriptions;
@@ -455,27 +455,27 @@ static bool tell_topic(struct topic *topic, const struct message *message, uint6
         next->passed = message->number;
         list_remove(&next->in_topic);
         list_append(all, &next->in_topic);
-        if (next->first <= message->number && may_hear(next->session->client, message, steps))
-            tell(next->session->client, message, head, head_size);
+        if (next->first <= message->number && may_receive(next->session->client, message, steps))
+            deliver(next->session->client, message, head, head_size);
         *steps += 1 + copied / COPIED_A_STEP;
-        if (*steps >= CLIENTS_TELL_STEPS_MAX)
+        if (*steps >= CLIENTS_DELIVER_STEPS_MAX)
             return IN_TOPIC(all->next)->passed >= message->number;
     }
     return true;
 }
 
 /* Patterns are passed in the same way. */
-static bool tell_patterns(struct subscriptions *subscriptions, const struct message *message,
-                          uint64_t *steps)
+static bool deliver_to_patterns(struct subscriptions *subscriptions, const struct message *message,
+                                uint64_t *steps)
 {
     struct list_link *all = &subscriptions->all[OF_PATTERNS];
     uint64_t compared = 0;
 
     while (!list_is_empty(all) && TOPIC_OF(all->next)->passed < message->number) {
         struct topic *next = TOPIC_OF(all->next);
-        if (*steps >= CLIENTS_TELL_STEPS_MAX ||
+        if (*steps >= CLIENTS_DELIVER_STEPS_MAX ||
             (matches(subscriptions, next, message->type, &message->channel, &compared) &&
-             !tell_topic(next, message, steps)))
+             !deliver_to_topic(next, message, steps)))
             return false;
         *steps += compared / COMPARED_A_STEP;
         compared %= COMPARED_A_STEP;
@@ -486,19 +486,19 @@ static bool tell_patterns(struct subscriptions *subscriptions, const struct mess
     return true;
 }
 
-bool clients_tell_messages(struct clients *clients, uint64_t *steps)
+bool clients_deliver_messages(struct clients *clients, uint64_t *steps)
 {
     struct subscriptions *subscriptions = clients->redis->subscriptions;
 
     while (subscriptions->first != NULL) {
         const struct message *message = subscriptions->first;
-        if (*steps >= CLIENTS_TELL_STEPS_MAX)
+        if (*steps >= CLIENTS_DELIVER_STEPS_MAX)
             return false;
         ++*steps;
         struct topic *topic = find_topic(subscriptions, kind_of(message->type), &message->channel);
-        if ((topic != NULL && !tell_topic(topic, message, steps)) ||
+        if ((topic != NULL && !deliver_to_topic(topic, message, steps)) ||
             (subscriptions_have_patterns(subscriptions, message->type) &&
-             !tell_patterns(subscriptions, message, steps)))
+             !deliver_to_patterns(subscriptions, message, steps)))
             return false;
         drop_first(clients);
     }

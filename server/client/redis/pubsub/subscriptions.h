@@ -8,7 +8,7 @@
  * was acknowledged by then. Messages before that moment are not told.
  *
  * Telling one message to many subscribers takes longer than a turn may. So messages wait in a queue,
- * and a turn tells some: see clients_tell_messages(). */
+ * and a turn tells some: see clients_deliver_messages(). */
 #pragma once
 
 #include "kv/base/siphash.h"
@@ -37,7 +37,7 @@ struct topic {
     uint64_t count;  /* of these */
     uint64_t passed; /* as in a subscription */
     enum subscription_kind kind;
-    bool hears_events; /* its name begins with `__key` */
+    bool gets_events; /* its name begins with `__key` */
     uint32_t size;
     uint8_t name[];
 };
@@ -61,7 +61,7 @@ struct subscriptions {
     uint64_t number;              /* of the last message that was added */
     uint64_t topic_count[SUBSCRIPTION_KINDS];
     uint64_t event_channels, event_patterns; /* that hear events */
-    bool all_hear_events; /* all patterns do, since a client has asked for events */
+    bool all_get_events; /* all patterns do, since a client has asked for events */
 };
 
 void subscriptions_init(struct subscriptions *subscriptions);
@@ -81,6 +81,6 @@ uint64_t subscriptions_of(const struct subscriptions *subscriptions, enum subscr
 /* Whether any pattern can match such messages. */
 bool subscriptions_have_patterns(const struct subscriptions *subscriptions, enum message_type type);
 /* Adds a message to the queue, if anyone may have to be told. Takes the same time however many
- * patterns there are: clients_tell_messages() compares them. */
-void subscriptions_tell(struct clients *clients, enum message_type type,
-                        const struct kv_argument *channel, const struct kv_argument *text);
+ * patterns there are: clients_deliver_messages() compares them. */
+void subscriptions_publish(struct clients *clients, enum message_type type,
+                           const struct kv_argument *channel, const struct kv_argument *text);

@@ -125,7 +125,7 @@ static void answer(struct wait *wait, const struct kv_reply *piece, const struct
     struct client *client = wait->client;
 
     wait->client = NULL;
-    client_set_mark(client, 0);
+    client_set_cookie(client, 0);
     if (piece != NULL && !wait->noreply) {
         const struct kv_listener listener = client_listener(client);
         listener.tell(listener.context, piece);
@@ -262,7 +262,7 @@ struct wait *node_begin_wait(struct node *node, struct client *client, const str
 
     wait->client = client;
     wait->noreply = noreply;
-    client_set_mark(client, wait->number);
+    client_set_cookie(client, wait->number);
     client_begin_wait(client);
     if (due_ns != 0) {
         wait->due.rank = due_ns;
@@ -311,7 +311,7 @@ static void leave(struct node *node, struct wait *wait)
 void node_on_unblock(void *context, struct client *client, enum client_unblock why)
 {
     struct node *node = context;
-    struct wait *wait = find(&node->waits, client_mark(client));
+    struct wait *wait = find(&node->waits, client_cookie(client));
 
     if (wait == NULL || wait->client != client)
         return;
@@ -644,7 +644,7 @@ struct taken {
 
 static void read_taken(const struct buffer *answer, bool is_sorted, struct taken *taken)
 {
-    const size_t most = answer->size / RELAY_PIECE_SIZE;
+    const size_t most = answer->size / FORWARD_CODEC_ELEMENT_SIZE;
     struct kv_reply piece;
 
     taken->arguments = calloc(most, sizeof *taken->arguments);

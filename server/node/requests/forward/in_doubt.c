@@ -58,9 +58,9 @@ static bool read_now(struct node *node, struct node_lane *lane)
     struct request request;
 
     size_t before = begin_answer(lane, &listener);
-    relay_read_request(buffer_front(&lane->requests) + lane->seen_bytes, &request);
+    forward_codec_read_request(buffer_front(&lane->requests) + lane->seen_bytes, &request);
     kv_stats(node->kv, &stats);
-    if (!node_has_rights(node, request.rights))
+    if (!node_has_rights(node, request.acl_hash))
         node_tell_lost_rights(&listener);
     else if (request.type != REQUEST_SCRIPT)
         kv_ask(node->kv, &request.op, stats.clock_ms, &listener);
@@ -135,7 +135,7 @@ static bool was_program(const struct node *node, const struct node_lane *lane,
 
     if (op.opcode != KV_OP_MULTI || lane != &node->forward.lanes[LANE_REQUESTS])
         return false;
-    relay_read_request(buffer_front(&lane->requests) + lane->seen_bytes, &request);
+    forward_codec_read_request(buffer_front(&lane->requests) + lane->seen_bytes, &request);
     return request.op.arguments_size != op.arguments_size ||
            memcmp(request.op.arguments, op.arguments, op.arguments_size) != 0;
 }

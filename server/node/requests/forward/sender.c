@@ -25,11 +25,11 @@
 /* Encodes a request, and returns its size. */
 static uint32_t put(struct node *node, struct node_lane *lane, const struct request *request)
 {
-    const struct relay_request made = relay_make_request(request);
+    const struct forward_codec_request made = forward_codec_make_request(request);
 
     if (!buffer_reserve(&lane->requests, made.size))
         abort();
-    relay_encode_request(&made, buffer_end(&lane->requests), &node->steps);
+    forward_codec_encode_request(&made, buffer_end(&lane->requests), &node->steps);
     buffer_added(&lane->requests, made.size);
     return (uint32_t)made.size;
 }
@@ -228,26 +228,27 @@ static void settle(struct node *node, struct node_lane *lane)
 
 /* -- Answers ----------------------------------------------------------------------------------- */
 
-static void tell_piece(const struct node_forwarded *asked, const struct relay_piece *piece)
+static void tell_piece(const struct node_forwarded *asked,
+                       const struct forward_codec_element *piece)
 {
     struct kv_listener listener = client_listener(asked->client);
 
-    if (piece->kind == RELAY_PIECE && !asked->noreply)
+    if (piece->kind == FORWARD_CODEC_ELEMENT && !asked->noreply)
         listener.tell(listener.context, &piece->answer);
-    if (piece->kind != RELAY_PIECE)
+    if (piece->kind != FORWARD_CODEC_ELEMENT)
         client_complete(asked->client, asked->noreply,
-                        piece->kind == RELAY_REPLY ? &piece->reply : NULL);
+                        piece->kind == FORWARD_CODEC_REPLY ? &piece->reply : NULL);
 }
 
 /* Handles the answer to a question: two numbers, or an error. If the leadership was lost, the
  * question is asked again. */
-static void take_index(struct node *node, const struct relay_piece *pieces, int count)
+static void take_index(struct node *node, const struct forward_codec_element *pieces, int count)
 {
     const struct reply *reply = &pieces[0].reply;
 
     if (count == 3)
         node_on_index(node, (uint64_t)pieces[0].answer.number, (uint64_t)pieces[1].answer.number);
-    else if (pieces[0].kind == RELAY_REPLY && reply->type == REPLY_ERROR &&
+    else if (pieces[0].kind == FORWARD_CODEC_REPLY && reply->type == REPLY_ERROR &&
              reply->error != REPLY_TIMEOUT && reply->text != NULL)
         node_on_no_index(node, reply->text);
     else
@@ -259,14 +260,14 @@ static void take_index(struct node *node, const struct relay_piece *pieces, int 
 static void tell_answer(struct node *node, struct node_lane *lane)
 {
     const struct node_forwarded asked = pop(node, lane);
-    struct relay_piece pieces[3];
+    struct forward_codec_element pieces[3];
     int count = 0;
     size_t needed;
 
     for (size_t at = 0; at < lane->heard; at += needed) {
-        struct relay_piece *piece = &pieces[count < 3 ? count : 2];
-        (void)relay_decode_piece(buffer_front(&lane->answers) + at, lane->heard - at, piece,
-                                 &needed); /* take_answers() has checked it */
+        struct forward_codec_element *piece = &pieces[count < 3 ? count : 2];
+        (void)forward_codec_decode_element(buffer_front(&lane->answers) + at, lane->heard - at,
+                                           piece, &needed); /* take_answers() has checked it */
         count++;
         if (asked.client != NULL)
             tell_piece(&asked, piece);
@@ -281,23 +282,23 @@ static void tell_answer(struct node *node, struct node_lane *lane)
 /* Returns false if the bytes are not valid answers. */
 static bool take_answers(struct node *node, struct node_lane *lane)
 {
-    struct relay_piece piece;
+    struct forward_codec_element piece;
     size_t needed;
 
     for (;;) {
-        switch (relay_decode_piece(buffer_front(&lane->answers) + lane->heard,
-                                   lane->answers.size - lane->heard, &piece, &needed)) {
-        case RELAY_NEED_MORE:
+        switch (forward_codec_decode_element(buffer_front(&lane->answers) + lane->heard,
+                                             lane->answers.size - lane->heard, &piece, &needed)) {
+        case FORWARD_CODEC_NEED_MORE:
             return true;
-        case RELAY_BROKEN:
+        case FORWARD_CODEC_BROKEN:
             return false;
-        case RELAY_WHOLE:
+        case FORWARD_CODEC_WHOLE:
             break;
         }
         if (node_lane_is_empty(lane) || lane->sent < node_lane_at(lane, lane->first)->size)
             return false;
         lane->heard += needed;
-        if (piece.kind != RELAY_PIECE)
+        if (piece.kind != FORWARD_CODEC_ELEMENT)
             tell_answer(node, lane);
     }
 }
@@ -412,7 +413,7 @@ void node_forward_again(struct node *node, const struct node_forwarded *forwarde
 {
     struct request request;
 
-    relay_read_request(bytes, &request);
+    forward_codec_read_request(bytes, &request);
     request.noreply = forwarded->noreply;
     struct node_lane *lane = lane_for(node, &request);
     push(node, lane, forwarded->client, &request);

@@ -48,11 +48,11 @@ static void next_write(const struct node *node, struct commands *commands, struc
 
 static void put(struct node *node, struct haul *haul, const struct request *request)
 {
-    const struct relay_request made = relay_make_request(request);
+    const struct forward_codec_request made = forward_codec_make_request(request);
 
     if (!buffer_reserve(&haul->bytes, made.size))
         abort();
-    relay_encode_request(&made, buffer_end(&haul->bytes), &node->steps);
+    forward_codec_encode_request(&made, buffer_end(&haul->bytes), &node->steps);
     buffer_added(&haul->bytes, made.size);
 }
 
@@ -72,7 +72,7 @@ static bool is_kept(const struct node *node, const struct pending_request *pendi
 static void copy(struct node *node, struct haul *haul, const struct pending_list *list,
                  const struct pending_request *pending, struct request *request)
 {
-    request->rights = pending->rights;
+    request->acl_hash = pending->rights;
     if (pending->type == REQUEST_SCRIPT) {
         if (!buffer_reserve(&haul->bytes, pending->asked_size))
             abort();

@@ -198,7 +198,7 @@ void node_begin_program(struct node *node, const struct client *client,
     *program = (struct node_program){
         .interpreter = node->scripts.interpreter,
         .client = client,
-        .rights = node_rights(node, request->rights),
+        .rights = node_rights(node, request->acl_hash),
         .calls = program->calls,
         .budget = { .now_ns = now_ns, .context = node, .until_ns = now_ns(node) + FIRST_TRY_NS },
     };
@@ -319,13 +319,13 @@ bool node_make_script_record(struct node *node, const struct client *client,
 static void push(struct node *node, struct pending_list *list, struct pending_request *pending,
                  const struct request *request, const struct buffer *answer)
 {
-    const struct relay_request kept = relay_make_request(request);
+    const struct forward_codec_request kept = forward_codec_make_request(request);
     uint32_t front = client_is_stream(pending->client) ? sizeof front : (uint32_t)kept.size;
 
     pending->asked_size = front + (uint32_t)answer->size;
     uint8_t *bytes = pending_list_add(list, pending);
     if (front == kept.size)
-        relay_encode_request(&kept, bytes, &node->steps);
+        forward_codec_encode_request(&kept, bytes, &node->steps);
     else
         store_u32(bytes, front);
     steps_copy(&node->steps, bytes + front, buffer_front(answer), answer->size);
@@ -357,7 +357,7 @@ void node_keep_script_answer(struct node *node, const struct pending_request *pe
         return;
     }
     push(node, &scripts->ops, &kept, request, answer);
-    client_set_mark(pending->client, node->waiting.batch_last);
+    client_set_cookie(pending->client, node->waiting.batch_last);
     if (kept.is_write)
         add_command(node, record);
 }

@@ -39,9 +39,9 @@ struct node;
 struct node_program {
     struct scripts *interpreter;
     const struct client *client;
-    const struct rights *rights; /* of its user; NULL: all */
-    struct kv_record identity;   /* node_identify() */
-    struct buffer calls;         /* its writes, encoded as the arguments of one call */
+    const struct acl *rights;  /* of its user; NULL: all */
+    struct kv_record identity; /* node_identify() */
+    struct buffer calls;       /* its writes, encoded as the arguments of one call */
     uint32_t count, argument_count;
     struct kv_cost cost; /* the sum of their bounds */
     uint64_t unheld;     /* its part that the draft does not hold */

@@ -29,12 +29,12 @@ enum client_verdict node_take_long_script(struct node *node, struct client *clie
                                           const struct request *request)
 {
     struct node_long_script *script = &node->long_script;
-    const struct relay_request kept = relay_make_request(request);
+    const struct forward_codec_request kept = forward_codec_make_request(request);
     struct pending_request pending = node_make_pending(node, client, request);
 
     assert(!node_has_long_script(node));
     pending.asked_size = (uint32_t)kept.size;
-    relay_encode_request(&kept, pending_list_add(&script->ops, &pending), &node->steps);
+    forward_codec_encode_request(&kept, pending_list_add(&script->ops, &pending), &node->steps);
     script->identity = node->scripts.program.identity;
     script->began_ns = 0;
     script->is_busy = false;
@@ -236,8 +236,8 @@ static void try_to_begin(struct node *node)
     if (!may_begin(node))
         return;
     const struct pending_request *pending = &script->ops.ops[0];
-    relay_read_request(pending_list_asked(&script->ops, pending), &script->request);
-    if (node_has_rights(node, script->request.rights))
+    forward_codec_read_request(pending_list_asked(&script->ops, pending), &script->request);
+    if (node_has_rights(node, script->request.acl_hash))
         begin(node);
     else
         answer_with_error(node, node_lost_rights);

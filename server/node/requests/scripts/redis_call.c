@@ -387,14 +387,14 @@ static void on_call(void *context, const struct kv_argument *arguments, uint32_t
 
     const bool is_time = argument_is(&arguments[0], "time") && count == 1;
     const bool is_select = argument_is(&arguments[0], "select") && count == 2;
-    const char *error = is_time || is_select ? rights_check_command(command_find(&arguments[0]),
-                                                                    &input, &node->scripts.scratch)
+    const char *error = is_time || is_select ? acl_check_command(command_find(&arguments[0]),
+                                                                 &input, &node->scripts.scratch)
                                              : make_call(node, &input, flags.reads_only, &request);
 
     node->scripts.program.uses_reserve |= flags.allows_oom;
     if (error != NULL && strncmp(error, "NOPERM ", 7) == 0)
-        session_note_denied_script(node->scripts.program.client, input.rights, rights_reason(error),
-                                   &node->scripts.scratch.denied);
+        acl_log_add_script(node->scripts.program.client, input.rights, acl_denial_reason(error),
+                           &node->scripts.scratch.denied);
     if (error != NULL) {
         client_note_refused(node->scripts.program.client, arguments, count, error);
         answer_put_error(answer, error);

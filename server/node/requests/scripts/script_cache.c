@@ -80,7 +80,7 @@ const char *node_resolve_scripts(struct node *node, const struct request *reques
     error = op->opcode == KV_OP_MULTI ? resolve_together(node, op, resolved)
                                       : resolve_one(node, op, &node->scripts.whole, &resolved->op);
     resolved->noreply = request->noreply;
-    resolved->rights = request->rights;
+    resolved->acl_hash = request->acl_hash;
     if (error == NULL && node->identity.feature_level < ENTRY_LEVEL_0_3 &&
         client_is_too_large_for_older(resolved))
         return "ERR " CLIENT_TOO_LARGE_FOR_OLDER; /* with its sources */
