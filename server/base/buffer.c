@@ -36,6 +36,18 @@ bool buffer_reserve(struct buffer *buffer, size_t room)
     return true;
 }
 
+void buffer_must_reserve(struct buffer *buffer, size_t room)
+{
+    if (!buffer_reserve(buffer, room))
+        abort();
+}
+
+void buffer_must_add(struct buffer *buffer, const void *bytes, size_t count)
+{
+    buffer_must_reserve(buffer, count);
+    buffer_add(buffer, bytes, count);
+}
+
 uint8_t *buffer_end(struct buffer *buffer)
 {
     return buffer->memory + buffer->start + buffer->size;

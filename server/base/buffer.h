@@ -23,6 +23,10 @@ struct buffer {
 
 /* Makes room for `room` bytes after the end. False: out of memory, and nothing has changed. */
 bool buffer_reserve(struct buffer *buffer, size_t room);
+/* For callers that cannot go on without the memory: these abort if there is none. The first makes room
+ * for `room` bytes. The second copies the bytes to the end. */
+void buffer_must_reserve(struct buffer *buffer, size_t room);
+void buffer_must_add(struct buffer *buffer, const void *bytes, size_t count);
 /* Where to write the next byte, valid until the next call; and how many fit there. */
 uint8_t *buffer_end(struct buffer *buffer);
 size_t buffer_room(const struct buffer *buffer);

@@ -292,7 +292,7 @@ static void apply_entry(struct node *node, const struct entry *entry)
     tell_changes(node);
     node_mark(node);
     if (waiting != NULL)
-        node_end_batch(node);
+        node_answer_reads(node, node_end_batch(node), &node->waiting.ended);
     node_answer_rounds(node);
 }
 

@@ -5,6 +5,7 @@
 #include "server/node/report/admin.h"
 #include "server/node/report/digests.h"
 #include "server/node/report/health.h"
+#include "server/node/report/readyz.h"
 #include "server/node/report/service.h"
 #include "server/node/report/status.h"
 #include "server/node/report/summary.h"

@@ -1,7 +1,6 @@
 #include "server/script/answer.h"
 
 #include <assert.h>
-#include <stdlib.h>
 #include <string.h>
 
 #include "server/client/forward_codec.h"
@@ -13,8 +12,7 @@ void answer_put(struct buffer *answer, const struct kv_reply *piece)
                                                    .answer = *piece };
     struct kv_reply bytes;
 
-    if (!buffer_reserve(answer, FORWARD_CODEC_ELEMENT_SIZE + (size_t)piece->size))
-        abort();
+    buffer_must_reserve(answer, FORWARD_CODEC_ELEMENT_SIZE + (size_t)piece->size);
     forward_codec_encode_element(&relayed, buffer_end(answer), &bytes);
     buffer_added(answer, FORWARD_CODEC_ELEMENT_SIZE);
     buffer_add(answer, bytes.bytes, bytes.size);

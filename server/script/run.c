@@ -381,8 +381,7 @@ void scripts_run(struct scripts *scripts, const struct script *script, struct bu
         *answer = result;
         return;
     }
-    if (!buffer_reserve(answer, result.size))
-        abort();
+    buffer_must_reserve(answer, result.size);
     while (result.size > 0) {
         const size_t size = result.size < SCRIPT_PART_SIZE ? result.size : SCRIPT_PART_SIZE;
         buffer_add(answer, buffer_front(&result), size);

@@ -1,4 +1,4 @@
-/* The member list, as this node knows it. requests/changes.c changes it.
+/* The member list, as this node knows it. requests/reconfigure.c changes it.
  *
  * Raft knows ids and votes, and decides which configuration is in force; this file adds the
  * addresses. Both keep two configurations: the newest one in log or snapshot, and the one before,

@@ -10,6 +10,7 @@
 #include "server/members.h"
 #include "server/storage/storage.h"
 
+struct cluster_identity;
 struct node;
 
 /* The two configurations that Raft knows (raft->members, members_before), with addresses. */
@@ -50,3 +51,5 @@ const char *node_members_text(struct node *node);
  * "removed"; "other-directory": refused, since the member list names another data directory for it;
  * or "diverged". */
 const char *node_membership(const struct node *node);
+/* Sets the cluster's identity, and passes it to the links. */
+void node_set_identity(struct node *node, const struct cluster_identity *identity);

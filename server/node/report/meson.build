@@ -1,4 +1,4 @@
 node_report_lib = static_library('node_report',
-  'admin.c', 'digests.c', 'health.c', 'metrics.c', 'overview.c', 'service.c', 'status.c',
-  'summary.c',
+  'admin.c', 'digests.c', 'health.c', 'metrics.c', 'overview.c', 'readyz.c', 'service.c',
+  'status.c', 'summary.c',
   include_directories: root_inc)

@@ -3,26 +3,11 @@
 #include "server/client/frozen.h"
 #include "server/node/state.h"
 
-static enum client_verdict take_freeze(struct node *node, struct client *client,
-                                       const struct request *request)
-{
-    struct request read = *request;
-
-    client_thaw(client);
-    read.freezes = false;
-    read.is_for_this_node = true;
-    const enum client_verdict verdict = node_on_request(node, client, &read);
-    return verdict == CLIENT_PENDING ? CLIENT_ALONE : verdict;
-}
-
-enum client_verdict node_take_frozen(struct node *node, struct client *client,
+enum client_verdict node_read_frozen(struct node *node, struct client *client,
                                      const struct request *request)
 {
-    if (client_outstanding(client) != 0)
-        return CLIENT_LATER;
-    if (request->freezes)
-        return take_freeze(node, client, request);
     const struct kv_listener listener = client_listener(client);
+
     node->counters.reads++;
     kv_ask(kv_frozen_store(client_frozen(client)), &request->op, 0,
            request->noreply ? NULL : &listener);

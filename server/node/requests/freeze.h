@@ -9,8 +9,8 @@
 
 struct node;
 
-/* Takes a request with `freezes` or `is_frozen`. */
-enum client_verdict node_take_frozen(struct node *node, struct client *client,
+/* Replies to a request with `is_frozen`. The connection must have no pending request. */
+enum client_verdict node_read_frozen(struct node *node, struct client *client,
                                      const struct request *request);
 /* Call it before a read with `is_for_this_node` is answered. False: `listener`, which may be NULL, got
  * an error instead. */

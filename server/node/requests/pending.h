@@ -14,6 +14,19 @@
 
 struct node;
 
+/* The part of the node that has a connection's unanswered requests: client_holder(). Each part
+ * answers in the order of the requests, but knows nothing of the other parts. So only one part at a
+ * time may have requests of a connection. */
+enum node_holder {
+    HOLDER_LOG,            /* this node leads: pending.c */
+    HOLDER_LEADER,         /* forwarded to the leader: sender.c */
+    HOLDER_STORE,          /* reads: read_index.c */
+    HOLDER_SCRIPTS,        /* scripts that ran here before the rest of the turn: eval.c */
+    HOLDER_LEADER_SCRIPTS, /* forwarded scripts, which have their own lane */
+    HOLDER_DEPOSED,        /* this node led when it took them, and takes no more: step_down.c */
+    HOLDER_REFUSER,        /* the same, and it has not kept all of them */
+};
+
 /* The maximum number of batches that this leader has proposed and not yet applied. */
 #define NODE_BATCHES_MAX 1024
 /* The maximum number of read rounds that are not yet answered: open in Raft, or waiting for the
@@ -112,27 +125,18 @@ void node_reply_to_change(struct node *node, const struct pending_list *ops, uin
  * entry of this leader. */
 struct pending_list *node_waiting_for(struct node *node, uint64_t index);
 /* Ends the oldest batch, after it is applied and its writes are answered. */
-void node_end_batch(struct node *node);
+struct pending_list *node_end_batch(struct node *node);
 /* These propose the turn's batch, and open the turn's read round. */
 bool node_can_propose_batch(const struct node *node); /* if not, only an event can change that */
 void node_propose_batch(struct node *node);
-void node_open_round(struct node *node);
-/* Asks for a read round without a read. The ticket that it returns is at most `ticket_confirmed` once
- * a majority has confirmed, after this call, that this node leads. */
-uint64_t node_confirm_leader(struct node *node);
-/* Releases the reads of all rounds up to `released->round`. */
-void node_release_reads(struct node *node, const struct raft_released *released);
-/* Answers everything that waits here, because this node no longer leads or its entries do not
- * commit: `why` says which. */
-void node_fail_waiting(struct node *node, const char *why);
-/* Answers another node with the index that its store must have applied before it reads. */
-void node_tell_index(const struct node *node, struct client *client, uint64_t index);
 /* Completes an operation whose answer was passed to the client's listener. */
 void node_complete_streamed(struct node *node, const struct pending_request *pending);
-void node_answer_read(struct node *node, const struct pending_list *list,
-                      const struct pending_request *pending);
-/* Answers the reads of a list. `ended`: the list for reads that must wait for a key to expire
- * (expired_keys.h). */
-void node_answer_reads(struct node *node, struct pending_list *list, struct pending_list *ended);
-/* Answers the reads of released rounds whose index the store has applied. */
-void node_answer_rounds(struct node *node);
+/* Completes a pending request with `reply`. */
+void node_complete_pending(struct node *node, const struct pending_request *pending,
+                           const struct reply *reply);
+/* Returns the batch `number` if that batch is proposed and not yet applied; otherwise 0. */
+uint64_t node_unapplied_batch(const struct node_waiting *waiting, uint64_t number);
+/* Discards the records of the turn's batch, and their costs. */
+void node_clear_batch(struct node_waiting *waiting);
+/* Whether the turn's batch has to wait for scripts. */
+bool node_scripts_hold_batch(const struct node *node);

@@ -7,20 +7,10 @@
 #include <string.h>
 
 #include "server/base/deadline.h"
-#include "server/base/endian.h"
-#include "server/client/forward_codec.h"
 #include "server/node/state.h"
-#include "server/script/answer.h"
 
 #define FOR_EVER_MS (UINT64_C(1) << 42) /* 139 years */
 #define WHY_SIZE_MAX 256                /* of the text of an error */
-#define NO_KEY (-2)                     /* an answer of KV_OP_TTL */
-/* A call that puts elements back takes no further one once it has this size. */
-#define PUT_BACK_BYTES 32768u
-_Static_assert(PUT_BACK_BYTES / 4 < KV_OP_ARGUMENTS_MAX, "also of empty elements");
-
-#define WAIT_OF(at, member) ((struct wait *)(void *)((char *)(at)-offsetof(struct wait, member)))
-
 /* -- All waits --------------------------------------------------------------------------------- */
 
 void node_waits_init(struct node_waits *waits)
@@ -62,7 +52,7 @@ static uint32_t keys_of(const struct kv_op *op)
                                             : op->count;
 }
 
-static struct wait *add(struct node *node, const struct kv_op *op)
+struct wait *blocked_add(struct node *node, const struct kv_op *op)
 {
     struct node_waits *waits = &node->waits;
     const uint32_t size = (uint32_t)kv_op_size(op), place = find_place(waits);
@@ -84,7 +74,7 @@ static struct wait *add(struct node *node, const struct kv_op *op)
     return wait;
 }
 
-static void drop(struct node *node, struct wait *wait)
+void blocked_drop(struct node *node, struct wait *wait)
 {
     struct node_waits *waits = &node->waits;
 
@@ -97,7 +87,7 @@ static void drop(struct node *node, struct wait *wait)
     free(wait);
 }
 
-static struct wait *find(const struct node_waits *waits, uint64_t number)
+struct wait *blocked_find(const struct node_waits *waits, uint64_t number)
 {
     const uint32_t place = WAIT_PLACE(number);
     struct wait *wait = place < waits->capacity ? waits->places[place] : NULL;
@@ -111,7 +101,7 @@ void node_waits_release(struct node *node)
 
     for (uint32_t i = 0; i < waits->capacity; i++)
         if (waits->places[i] != NULL)
-            drop(node, waits->places[i]);
+            blocked_drop(node, waits->places[i]);
     free(waits->places);
     heap_release(&waits->due);
     buffer_release(&waits->answer);
@@ -120,7 +110,7 @@ void node_waits_release(struct node *node)
 /* -- Answers ----------------------------------------------------------------------------------- */
 
 /* Answers the client with this one piece, or with `reply`. With neither, it was told the answer. */
-static void answer(struct wait *wait, const struct kv_reply *piece, const struct reply *reply)
+void blocked_reply(struct wait *wait, const struct kv_reply *piece, const struct reply *reply)
 {
     struct client *client = wait->client;
 
@@ -135,8 +125,8 @@ static void answer(struct wait *wait, const struct kv_reply *piece, const struct
 
 void node_complete_wait(struct node *node, struct wait *wait)
 {
-    answer(wait, NULL, NULL);
-    drop(node, wait);
+    blocked_reply(wait, NULL, NULL);
+    blocked_drop(node, wait);
 }
 
 static const char stopping[] = "this node is stopping: use another one";
@@ -157,10 +147,10 @@ static void answer_end(struct node *node, struct wait *wait)
 
     if (wait->end == WAIT_STOPPED) {
         node->counters.unavailable++;
-        answer(wait, NULL, &refusal);
+        blocked_reply(wait, NULL, &refusal);
         return;
     }
-    answer(wait, wait->end == WAIT_UNBLOCKED ? &unblocked : &null, NULL);
+    blocked_reply(wait, wait->end == WAIT_UNBLOCKED ? &unblocked : &null, NULL);
 }
 
 static void answer_no_space(struct node *node, struct wait *wait, const struct peer_wait *message)
@@ -169,8 +159,8 @@ static void answer_no_space(struct node *node, struct wait *wait, const struct p
 
     snprintf(why, sizeof why, "%.*s", (int)message->size, (const char *)message->bytes);
     node->counters.no_space++;
-    answer(wait, NULL,
-           &(struct reply){ .type = REPLY_ERROR, .error = REPLY_NO_SPACE, .text = why });
+    blocked_reply(wait, NULL,
+                  &(struct reply){ .type = REPLY_ERROR, .error = REPLY_NO_SPACE, .text = why });
 }
 
 /* Whether a leader may have logged a call for it. */
@@ -183,7 +173,7 @@ static bool may_be_served(const struct wait *wait)
 static void forget(struct node *node, struct wait *wait)
 {
     if (!wait->is_known) {
-        drop(node, wait);
+        blocked_drop(node, wait);
         return;
     }
     wait->end = WAIT_LEFT;
@@ -206,7 +196,7 @@ static void give_up(struct node *node, struct wait *wait, const char *why)
     snprintf(doubt, sizeof doubt, "this may or may not have taken an element: %s", why);
     node->counters.unknown_outcome += is_unknown;
     node->counters.unavailable += !is_unknown;
-    answer(wait, NULL, &reply);
+    blocked_reply(wait, NULL, &reply);
     forget(node, wait);
 }
 
@@ -219,7 +209,8 @@ uint64_t node_wait_due_ns(const struct node *node, const struct request *request
     return is_for_ever ? 0 : node->now_ns + request->wait_ms * NODE_NS_PER_MS;
 }
 
-static const char *why_not(struct node *node, const struct kv_op *op, enum reply_error *error)
+const char *node_why_cannot_block(struct node *node, const struct kv_op *op,
+                                  enum reply_error *error)
 {
     const uint32_t keys = keys_of(op);
 
@@ -236,29 +227,10 @@ static const char *why_not(struct node *node, const struct kv_op *op, enum reply
                : NULL;
 }
 
-enum client_verdict node_take_wait(struct node *node, struct client *client,
-                                   const struct request *request)
-{
-    const struct kv_op *op = &request->op;
-    enum reply_error error;
-
-    if (client_outstanding(client) != 0)
-        return CLIENT_LATER;
-    const char *why = why_not(node, op, &error);
-    if (why != NULL)
-        return node_refuse(client, request, error, why,
-                           error == REPLY_UNAVAILABLE ? &node->counters.unavailable
-                                                      : &node->counters.busy);
-    if (!kv_op_is_write(op))
-        return node_take_reader(node, client, request);
-    node_begin_wait(node, client, op, request->noreply, node_wait_due_ns(node, request));
-    return CLIENT_ALONE;
-}
-
 struct wait *node_begin_wait(struct node *node, struct client *client, const struct kv_op *op,
                              bool noreply, uint64_t due_ns)
 {
-    struct wait *wait = add(node, op);
+    struct wait *wait = blocked_add(node, op);
 
     wait->client = client;
     wait->noreply = noreply;
@@ -288,7 +260,7 @@ static void end(struct node *node, struct wait *wait, enum wait_end why)
     wait->end = why;
     if (wait->readers != NULL || (why != WAIT_TIMED_OUT && !may_be_served(wait))) {
         answer_end(node, wait);
-        drop(node, wait);
+        blocked_drop(node, wait);
         return;
     }
     set_due(node, wait, node->now_ns + NODE_DOUBT_MS * NODE_NS_PER_MS);
@@ -304,14 +276,14 @@ static void leave(struct node *node, struct wait *wait)
     static const struct reply none = { .type = REPLY_DONE };
 
     wait->noreply = true;
-    answer(wait, NULL, &none);
+    blocked_reply(wait, NULL, &none);
     forget(node, wait);
 }
 
 void node_on_unblock(void *context, struct client *client, enum client_unblock why)
 {
     struct node *node = context;
-    struct wait *wait = find(&node->waits, client_cookie(client));
+    struct wait *wait = blocked_find(&node->waits, client_cookie(client));
 
     if (wait == NULL || wait->client != client)
         return;
@@ -327,7 +299,7 @@ static void end_due(struct node *node)
     struct heap_item *first;
 
     while ((first = heap_first(&node->waits.due)) != NULL && first->rank <= node->now_ns) {
-        struct wait *wait = WAIT_OF(first, due);
+        struct wait *wait = CONTAINER_OF(first, struct wait, due);
         if (wait->end == WAIT_GOES_ON)
             end(node, wait, WAIT_TIMED_OUT);
         else if (node->now_ns < calm_ns)
@@ -377,7 +349,7 @@ void node_stop_waits(struct node *node)
     give_up_all(node, stopping);
 }
 
-static void note_loss(struct node *node, const char *why)
+void blocked_log_lost_element(struct node *node, const char *why)
 {
     logger_write(&node->logger, LOGGER_WARN, "an element is lost: its client had disconnected",
                  "why=\"%s\"", why);
@@ -398,8 +370,8 @@ void node_miss_waits(struct node *node)
             give_up(node, wait, "this node was behind, and got a snapshot instead of the log");
             clients++;
         } else if (wait->end != WAIT_LEFT) {
-            note_loss(node, "a snapshot may cover the entry that puts it back");
-            drop(node, wait);
+            blocked_log_lost_element(node, "a snapshot may cover the entry that puts it back");
+            blocked_drop(node, wait);
         }
     }
     if (clients > 0)
@@ -440,13 +412,13 @@ static void close_waits(struct node *node)
     list_move(&waits->untold, &waits->told); /* they are told again in the same order */
     list_move(&waits->told, &waits->untold);
     for (struct list_link *at = waits->untold.next; at != &waits->untold; at = next) {
-        struct wait *wait = WAIT_OF(at, in_list);
+        struct wait *wait = CONTAINER_OF(at, struct wait, in_list);
         next = at->next;
         wait->is_doubted |= wait->is_known;
         wait->is_known = false;
         wait->sent = 0;
         if (wait->end == WAIT_LEFT)
-            drop(node, wait);
+            blocked_drop(node, wait);
     }
 }
 
@@ -524,7 +496,7 @@ static void tell_leader(struct node *node)
     struct node_waits *waits = &node->waits;
 
     for (uint32_t i = 0; i < WAITS_TOLD_MAX && may_tell(node); i++) {
-        struct wait *wait = WAIT_OF(waits->untold.next, in_list);
+        struct wait *wait = CONTAINER_OF(waits->untold.next, struct wait, in_list);
         if (!wait->is_known && !tell_call(node, wait))
             return;
         list_remove(&wait->in_list);
@@ -533,7 +505,7 @@ static void tell_leader(struct node *node)
         if (wait->end != WAIT_GOES_ON)
             say(node, PEER_WAIT_END, wait);
         if (has_left)
-            drop(node, wait);
+            blocked_drop(node, wait);
     }
 }
 
@@ -588,7 +560,7 @@ static void take_back(struct node *node, struct wait *wait, uint64_t needed)
 
     if (wait->end == WAIT_STOPPED || wait->end == WAIT_UNBLOCKED) {
         answer_end(node, wait);
-        drop(node, wait);
+        blocked_drop(node, wait);
         return;
     }
     wait->is_known = false;
@@ -603,7 +575,7 @@ static void take_back(struct node *node, struct wait *wait, uint64_t needed)
 static void hear(struct node *node, uint32_t from, const struct peer_wait *message)
 {
     struct node_waits *waits = &node->waits;
-    struct wait *wait = find(waits, message->number);
+    struct wait *wait = blocked_find(waits, message->number);
 
     if (from != waits->leader || message->term != waits->term || message->home != waits->home)
         return;
@@ -614,10 +586,10 @@ static void hear(struct node *node, uint32_t from, const struct peer_wait *messa
         take_back(node, wait, message->needed);
     } else if (message->kind == PEER_WAIT_REFUSED && is_open) {
         answer_no_space(node, wait, message);
-        drop(node, wait);
+        blocked_drop(node, wait);
     } else if (message->kind == PEER_WAIT_ENDED && is_open && wait->end != WAIT_GOES_ON) {
         answer_end(node, wait);
-        drop(node, wait);
+        blocked_drop(node, wait);
     }
 }
 
@@ -630,241 +602,4 @@ void node_on_wait(void *context, uint32_t from, const struct peer_wait *message)
         hear(node, from, message);
     else
         node_wanted_take(node, from, message);
-}
-
-/* -- What was taken ---------------------------------------------------------------------------- */
-
-/* The arguments of a call that puts back what a call has taken, by its answer: the key, and elements, or
- * scores and members. */
-struct taken {
-    struct kv_argument *arguments;
-    uint32_t count;
-    uint8_t (*scores)[8];
-};
-
-static void read_taken(const struct buffer *answer, bool is_sorted, struct taken *taken)
-{
-    const size_t most = answer->size / FORWARD_CODEC_ELEMENT_SIZE;
-    struct kv_reply piece;
-
-    taken->arguments = calloc(most, sizeof *taken->arguments);
-    taken->scores = calloc(most, sizeof *taken->scores);
-    if (taken->arguments == NULL || taken->scores == NULL)
-        abort();
-    for (size_t at = 0; at < answer->size;) {
-        at += answer_piece(buffer_front(answer) + at, answer->size - at, &piece);
-        uint32_t i = taken->count;
-        if (piece.type == KV_REPLY_BYTES) {
-            taken->arguments[i + (is_sorted && i > 0)] =
-                (struct kv_argument){ piece.bytes, piece.size };
-            taken->count++;
-        } else if (piece.type == KV_REPLY_SCORE) { /* it comes after its member, and goes before */
-            store_u64(taken->scores[i], (uint64_t)piece.number);
-            taken->arguments[i - 1] = (struct kv_argument){ taken->scores[i], 8 };
-            taken->count++;
-        }
-    }
-}
-
-/* What was taken last must return first, so the call goes before all that the leader has not begun to
- * hear. */
-static void add_first(struct node *node, const struct kv_op *op)
-{
-    struct list_link *first = node->waits.untold.next;
-
-    if (first != &node->waits.untold && !WAIT_OF(first, in_list)->is_known &&
-        WAIT_OF(first, in_list)->sent > 0)
-        first = first->next;
-    const bool is_last = first == &node->waits.untold;
-    struct wait *wait = add(node, op);
-    if (is_last)
-        return;
-    list_remove(&wait->in_list);
-    list_append(first, &wait->in_list);
-}
-
-static void add_argument(struct buffer *arguments, const struct kv_argument *argument)
-{
-    if (!buffer_reserve(arguments, kv_argument_size(argument->size)))
-        abort();
-    buffer_added(arguments, kv_argument_encode(argument, buffer_end(arguments)));
-}
-
-/* Puts back the arguments from `begin` to before `end`. The elements return to the same end of the
- * list, the last one first. Members that are there by now keep their scores. */
-static void put_part_back(struct node *node, const struct kv_op *popped, const struct taken *taken,
-                          uint32_t begin, uint32_t end)
-{
-    const bool is_sorted = popped->opcode == KV_OP_ZMPOP;
-    const int64_t expires_unix_ms = node->waits.expires_unix_ms;
-    struct buffer arguments = { 0 };
-
-    add_argument(&arguments, &taken->arguments[0]);
-    for (uint32_t i = 0; i < end - begin; i++)
-        add_argument(&arguments, &taken->arguments[is_sorted ? begin + i : end - 1 - i]);
-    const struct kv_op op = {
-        .opcode = is_sorted ? KV_OP_ZADD : KV_OP_LPUSH,
-        .options = (is_sorted ? KV_IF_ABSENT : popped->options & KV_AT_RIGHT) |
-                   (expires_unix_ms > 0 ? KV_AT_UNIX : 0),
-        .value_max = KV_VALUE_SIZE_MAX,
-        .numbers = { expires_unix_ms > 0 ? expires_unix_ms : 0 },
-        .database = popped->database,
-        .count = 1 + end - begin,
-        .arguments = buffer_front(&arguments),
-        .arguments_size = arguments.size,
-    };
-    add_first(node, &op);
-    buffer_release(&arguments);
-}
-
-static void put_back(struct node *node, const struct kv_record *record)
-{
-    const struct kv_op popped = kv_record_op(record);
-    const bool is_sorted = popped.opcode == KV_OP_ZMPOP;
-    struct taken taken = { 0 };
-
-    if (popped.opcode != KV_OP_LMPOP && !is_sorted)
-        return;
-    read_taken(&node->waits.answer, is_sorted, &taken);
-    for (uint32_t begin = 1, end = 1; begin < taken.count; begin = end) {
-        for (size_t size = 0; end < taken.count && size < PUT_BACK_BYTES;) {
-            end += is_sorted ? 2 : 1;
-            size += kv_argument_size(taken.arguments[end - 1].size) +
-                    (is_sorted ? kv_argument_size(8) : 0);
-        }
-        put_part_back(node, &popped, &taken, begin, end);
-    }
-    free(taken.arguments);
-    free(taken.scores);
-}
-
-/* A call for a wait of this node was applied. Its answer begins with `first`; see struct hearing. */
-static void take_answer(struct node *node, const struct kv_record *record,
-                        const struct kv_reply *first)
-{
-    const bool is_error = first->type == KV_REPLY_ERROR;
-    struct wait *wait = find(&node->waits, record->sequence);
-
-    if (wait != NULL && wait->client != NULL) {
-        answer(wait, is_error ? first : NULL, NULL);
-    } else if (wait != NULL && wait->end != WAIT_LEFT) {
-        if (is_error)
-            note_loss(node, "its key has a value of another type by now");
-    } else if (!is_error) {
-        put_back(node, record);
-    }
-    if (wait != NULL)
-        drop(node, wait);
-}
-
-static void keep_piece(void *context, const struct kv_reply *piece)
-{
-    answer_put(context, piece);
-}
-
-static void keep_number(void *context, const struct kv_reply *answer)
-{
-    int64_t *number = context;
-
-    *number = answer->type == KV_REPLY_NUMBER ? answer->number : 0;
-}
-
-/* Of the key that the call takes from: the first one that exists. */
-static int64_t expiry_of(const struct node *node, const struct kv_record *record)
-{
-    const struct kv_op taking = kv_record_op(record);
-    int64_t expires_unix_ms = NO_KEY;
-    const struct kv_listener listener = { .tell = keep_number, .context = &expires_unix_ms };
-    struct kv_argument key;
-    size_t offset = 0;
-
-    if (taking.opcode != KV_OP_LMPOP && taking.opcode != KV_OP_ZMPOP)
-        return NO_KEY;
-    while (expires_unix_ms == NO_KEY && kv_op_next(&taking, &offset, &key)) {
-        struct kv_op expiry = { .opcode = KV_OP_TTL,
-                                .options = KV_AT_UNIX,
-                                .database = taking.database };
-        kv_op_add(&expiry, key.bytes, key.size);
-        kv_ask(node->kv, &expiry, 0, &listener);
-    }
-    return expires_unix_ms;
-}
-
-/* A wait does not mind if its key has got a value of another type. But if there is an element, and
- * BLMOVE cannot move it, that is an answer. */
-static bool is_wrong_source(const struct node *node, const struct kv_record *record)
-{
-    const struct kv_op move = kv_record_op(record);
-    struct kv_op length = { .opcode = KV_OP_LLEN, .database = move.database };
-    int64_t number = 0;
-    const struct kv_listener listener = { .tell = keep_number, .context = &number };
-    struct kv_argument from = { 0 };
-    size_t offset = 0;
-
-    if (move.opcode != KV_OP_LMOVE || (record->sequence & WAIT_MINDS_TYPE) != 0)
-        return (record->sequence & WAIT_MINDS_TYPE) == 0;
-    (void)kv_op_next(&move, &offset, &from);
-    kv_op_add(&length, from.bytes, from.size);
-    kv_ask(node->kv, &length, 0, &listener);
-    return number == 0;
-}
-
-/* Passes on an answer that has elements. A null or an error is one piece, and may not end the wait. */
-struct hearing {
-    struct kv_listener to; /* the client, or `waits->answer` if that has gone; or none */
-    struct kv_reply first;
-    bool has_begun;
-};
-
-static bool is_null(const struct kv_reply *piece)
-{
-    return piece->type == KV_REPLY_NULL || piece->type == KV_REPLY_NULL_ARRAY;
-}
-
-static void pass_on(void *context, const struct kv_reply *piece)
-{
-    struct hearing *hearing = context;
-
-    if (!hearing->has_begun) {
-        hearing->has_begun = true;
-        hearing->first = *piece;
-        if (is_null(piece) || piece->type == KV_REPLY_ERROR)
-            hearing->to.tell = NULL;
-    }
-    if (hearing->to.tell != NULL)
-        hearing->to.tell(hearing->to.context, piece);
-}
-
-bool node_apply_wait(struct node *node, const struct kv_record *record)
-{
-    struct node_waits *waits = &node->waits;
-
-    if (!record->has_identity)
-        return false;
-    struct waiter *waiter = node_wanted_find(node, record);
-    const bool is_ours = record->client == waits->home && waits->home != 0;
-    if (waiter == NULL)
-        node_wanted_forgotten(node, record);
-    if (waiter == NULL && !is_ours)
-        return false;
-    const struct wait *wait = is_ours ? find(waits, record->sequence) : NULL;
-    struct hearing hearing = { .has_begun = false };
-    if (is_ours && (wait == NULL || wait->client == NULL)) {
-        waits->expires_unix_ms = expiry_of(node, record);
-        hearing.to = (struct kv_listener){ .tell = keep_piece, .context = &waits->answer };
-    } else if (is_ours && !wait->noreply) {
-        hearing.to = client_listener(wait->client);
-    }
-    kv_apply(node->kv, record, &(struct kv_listener){ .tell = pass_on, .context = &hearing });
-    const struct kv_reply *first = &hearing.first;
-    const bool is_nothing =
-        is_null(first) || (first->type == KV_REPLY_ERROR && first->error == KV_WRONG_TYPE &&
-                           is_wrong_source(node, record));
-    if (waiter != NULL)
-        node_wanted_applied(node, waiter, !is_nothing);
-    if (is_ours && !is_nothing)
-        take_answer(node, record, first);
-    buffer_take(&waits->answer, waits->answer.size);
-    buffer_let_go(&waits->answer);
-    return true;
 }

@@ -111,8 +111,9 @@ extern const char node_cannot_deliver[]; /* the error of a wait that was given b
 
 void node_waits_init(struct node_waits *waits);
 void node_waits_release(struct node *node);
-enum client_verdict node_take_wait(struct node *node, struct client *client,
-                                   const struct request *request);
+/* Returns why a client cannot block on this op now, and sets `error`; or NULL if it can. */
+const char *node_why_cannot_block(struct node *node, const struct kv_op *op,
+                                  enum reply_error *error);
 /* For xread.c. When the time of a request is up; 0: never. */
 uint64_t node_wait_due_ns(const struct node *node, const struct request *request);
 struct wait *node_begin_wait(struct node *node, struct client *client, const struct kv_op *op,
@@ -138,3 +139,16 @@ uint64_t node_waits_deadline_ns(const struct node *node); /* 0: none */
  * at once. */
 void node_end_waits(struct node *node);
 void node_stop_waits(struct node *node);
+
+/* -- For deliver.c ----------------------------------------------------------------------------- */
+
+/* Adds an entry without a client, which will be registered with the leader. The op is copied. */
+struct wait *blocked_add(struct node *node, const struct kv_op *op);
+/* Returns the blocked client of this number, or NULL. */
+struct wait *blocked_find(const struct node_waits *waits, uint64_t number);
+/* Completes the client's request with one `element`, or with `reply`. If both are NULL, the client's listener already has the reply. */
+void blocked_reply(struct wait *wait, const struct kv_reply *element, const struct reply *reply);
+/* Removes and frees the entry. */
+void blocked_drop(struct node *node, struct wait *wait);
+/* Logs a warning that a popped element could not be put back. */
+void blocked_log_lost_element(struct node *node, const char *why);

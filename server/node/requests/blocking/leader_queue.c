@@ -6,38 +6,11 @@
 #include <string.h>
 
 #include "raft/disks.h"
+#include "server/node/requests/blocking/registration.h"
 #include "server/node/state.h"
 
 /* Waits that begin in one turn are served in the order in which they came. */
 #define ORDER_NS 1000000u
-
-/* A wait's place at one of its keys. */
-struct want {
-    struct heap_item in_key;
-    struct awaited_key *key;
-    struct waiter *waiter;
-};
-
-struct waiter {
-    struct list_link in_list; /* `fresh`, `returning` or `ended` */
-    struct wanted_home *home;
-    uint64_t number;
-    uint64_t after;  /* the first look shows all acknowledged writes, once this entry is applied */
-    uint64_t batch;  /* that has its call, if it is taken */
-    uint64_t ticket; /* of the read round after its end, if it is over */
-    bool moves;      /* it is a BLMOVE */
-    bool is_free;    /* it was looked for, and waits for an element */
-    bool is_taken;   /* a call was logged for it, and is not applied yet */
-    bool is_over;    /* its node wants to hear that it has ended */
-    bool has_left;   /* nobody waits any more */
-    bool goes_back;  /* to its node, which is passed over */
-    const char *no_space; /* why it is refused; NULL: it is not */
-    uint32_t want_count, size;
-    uint8_t *op;
-    struct want wants[];
-};
-
-#define WITHIN(at, type, member) ((type *)(void *)((char *)(at)-offsetof(type, member)))
 
 void node_wanted_init(struct node_wanted *wanted)
 {
@@ -49,8 +22,7 @@ void node_wanted_init(struct node_wanted *wanted)
 
 /* -- Keys -------------------------------------------------------------------------------------- */
 
-/* What a call takes or gives. */
-static enum awaited_kind kind_of(enum kv_opcode opcode)
+enum awaited_kind leader_kind_of(enum kv_opcode opcode)
 {
     return opcode == KV_OP_XREADGROUP                      ? AWAITED_GROUP
            : opcode == KV_OP_XADD                          ? AWAITED_GROUPS
@@ -71,9 +43,7 @@ static void keep_number(void *context, const struct kv_reply *answer)
     *number = answer->type == KV_REPLY_NUMBER ? answer->number : -1;
 }
 
-/* How many elements the key has in the store; -1: its value is of another type, or its group has
- * gone. */
-static int64_t count_there(const struct node *node, const struct awaited_key *key)
+int64_t leader_count_elements(const struct node *node, const struct awaited_key *key)
 {
     static const enum kv_opcode counts[] = {
         [AWAITED_LIST] = KV_OP_LLEN,
@@ -95,8 +65,7 @@ static int64_t count_there(const struct node *node, const struct awaited_key *ke
 
 /* -- Waits ------------------------------------------------------------------------------------- */
 
-/* Puts the wait among those that are served at its keys, or takes it out. */
-static void line_up(struct waiter *waiter)
+void leader_requeue(struct waiter *waiter)
 {
     for (uint32_t i = 0; i < waiter->want_count; i++) {
         struct want *want = &waiter->wants[i];
@@ -111,35 +80,34 @@ static void line_up(struct waiter *waiter)
 static void finish(struct node *node, struct waiter *waiter)
 {
     waiter->is_free = false;
-    line_up(waiter);
+    leader_requeue(waiter);
     list_remove(&waiter->in_list);
     list_append(&node->wanted.ended, &waiter->in_list);
 }
 
-static void give_back(struct node *node, struct waiter *waiter)
+void leader_give_back(struct node *node, struct waiter *waiter)
 {
     waiter->goes_back = true;
     finish(node, waiter);
 }
 
-/* The wait has found nothing. */
-static void let_wait(struct node *node, struct waiter *waiter)
+void leader_keep_blocked(struct node *node, struct waiter *waiter)
 {
     list_remove(&waiter->in_list);
     if (waiter->is_over) {
         finish(node, waiter);
     } else if (waiter->home->state == WANTED_NEEDS_SNAPSHOT) {
-        give_back(node, waiter);
+        leader_give_back(node, waiter);
     } else {
         waiter->is_free = true;
-        line_up(waiter);
+        leader_requeue(waiter);
     }
 }
 
-static bool finds_something(const struct node *node, const struct waiter *waiter)
+bool leader_has_elements(const struct node *node, const struct waiter *waiter)
 {
     for (uint32_t i = 0; i < waiter->want_count; i++)
-        if (count_there(node, waiter->wants[i].key) != 0)
+        if (leader_count_elements(node, waiter->wants[i].key) != 0)
             return true;
     return false;
 }
@@ -179,9 +147,6 @@ struct waiter *node_wanted_find(const struct node *node, const struct kv_record 
     return NULL;
 }
 
-/* The arguments of XREADGROUP for each key: its name, an empty id, a group and a consumer. */
-#define GROUP_ARGUMENTS 4
-
 /* How many keys the call may take elements from. That of a wait that puts something back has none. */
 static uint32_t wants_of(const struct kv_op *op)
 {
@@ -201,7 +166,7 @@ static uint32_t wants_of(const struct kv_op *op)
 /* Holds the next of these keys. */
 static struct awaited_key *hold_next(struct node *node, const struct kv_op *op, size_t *offset)
 {
-    const enum awaited_kind kind = kind_of(op->opcode);
+    const enum awaited_kind kind = leader_kind_of(op->opcode);
     struct kv_argument name, rest, group = { (const uint8_t *)"", 0 };
 
     (void)kv_op_next(op, offset, &name);
@@ -351,9 +316,7 @@ static void take_call(struct node *node, struct wanted_home *home, const struct 
     if (parts->size > 0 || message->kind == PEER_WAIT_PART) {
         if (parts->size > KV_VALUE_SIZE_MAX)
             return;
-        if (!buffer_reserve(parts, size))
-            abort();
-        buffer_add(parts, bytes, size);
+        buffer_must_add(parts, bytes, size);
         bytes = buffer_front(parts);
         size = parts->size;
     }
@@ -393,7 +356,7 @@ void node_wanted_take(struct node *node, uint32_t from, const struct peer_wait *
     waiter->ticket = node_confirm_leader(node);
     if (!waiter->is_free)
         return;
-    waiter->goes_back = home->state != WANTED_ABLE && finds_something(node, waiter);
+    waiter->goes_back = home->state != WANTED_ABLE && leader_has_elements(node, waiter);
     finish(node, waiter);
 }
 
@@ -422,7 +385,7 @@ static void tell_ended(struct node *node)
 
     node->wanted.ticket_seen = node->waiting.ticket_confirmed;
     for (struct list_link *at = ended->next; at != ended; at = next) {
-        struct waiter *waiter = WITHIN(at, struct waiter, in_list);
+        struct waiter *waiter = CONTAINER_OF(at, struct waiter, in_list);
         const char *why = waiter->goes_back ? node_cannot_deliver : waiter->no_space;
         const uint32_t to = waiter->home->node;
         const struct peer_wait message = { .term = node->raft.term,
@@ -441,249 +404,6 @@ static void tell_ended(struct node *node)
         free_waiter(node, waiter);
         node_send_wait(node, to, &message);
     }
-}
-
-/* -- Serving ----------------------------------------------------------------------------------- */
-
-/* Leaves the call nothing but the arguments for this key. */
-static void cut(struct kv_op *op, const struct waiter *waiter, const struct awaited_key *key)
-{
-    struct kv_argument argument;
-    size_t begin = 0, end = 0;
-    uint32_t i = 0;
-
-    while (waiter->wants[i].key != key)
-        i++;
-    for (uint32_t n = 0; n < (i + 1) * GROUP_ARGUMENTS; n++) {
-        begin = n == i * GROUP_ARGUMENTS ? end : begin;
-        (void)kv_op_next(op, &end, &argument);
-    }
-    op->count = GROUP_ARGUMENTS;
-    op->arguments += begin;
-    op->arguments_size = end - begin;
-}
-
-/* The call that takes elements from this key alone: others may have values of another type. NULL: from
- * any. */
-static struct kv_op call_for(const struct waiter *waiter, const struct awaited_key *key)
-{
-    struct kv_op op;
-
-    kv_op_read(waiter->op, waiter->size, &op);
-    if (key == NULL || op.opcode == KV_OP_LMOVE)
-        return op;
-    if (key->kind == AWAITED_GROUP) {
-        cut(&op, waiter, key);
-        return op;
-    }
-    op.count = 0;
-    op.arguments = NULL;
-    op.arguments_size = 0;
-    kv_op_add(&op, key->bytes, key->size);
-    return op;
-}
-
-/* Logs a call for the wait, or refuses the wait. `minds_type`: a value of another type is an answer.
- * Returns false if it must be tried again. What is put back is never refused. */
-static bool serve(struct node *node, struct waiter *waiter, const struct awaited_key *key,
-                  bool minds_type)
-{
-    struct kv_op op = call_for(waiter, key);
-    const char *no_space;
-
-    node_ask_for_less(node, &op);
-    struct kv_record record = kv_record_of(&op);
-    record.has_identity = true;
-    record.client = waiter->home->identity;
-    record.sequence = waiter->number | (minds_type ? WAIT_MINDS_TYPE : 0);
-    const bool is_logged = node_log_own(node, &record, &no_space);
-    if (!is_logged && (no_space == NULL || waiter->want_count == 0))
-        return false;
-    waiter->is_taken = is_logged;
-    waiter->batch = node->waiting.batch_last;
-    waiter->no_space = no_space;
-    list_remove(&waiter->in_list);
-    if (!is_logged)
-        list_append(&node->wanted.ended, &waiter->in_list);
-    waiter->is_free = false;
-    line_up(waiter);
-    return true;
-}
-
-static bool may_serve_behind(const struct node *node, const struct awaited_key *key)
-{
-    return key->free.count > 0 && key->doubted < node->waiting.batch_first;
-}
-
-/* How many elements the wait takes at most. */
-static int64_t most_of(const struct waiter *waiter)
-{
-    struct kv_op op;
-
-    kv_op_read(waiter->op, waiter->size, &op);
-    if (op.opcode == KV_OP_XREADGROUP)
-        return op.numbers[0] > 0 ? op.numbers[0] : INT64_MAX;
-    return (op.options & KV_TO_GIVEN) != 0 ? op.numbers[1] : 1;
-}
-
-static struct waiter *oldest_at(const struct awaited_key *key)
-{
-    return WITHIN(heap_first(&key->free), struct want, in_key)->waiter;
-}
-
-/* The list to which the wait moves its element, if another one is to be served there; or NULL. */
-static struct awaited_key *fed_by(const struct node *node, const struct waiter *waiter)
-{
-    struct kv_argument from, to;
-    struct kv_op op;
-    size_t offset = 0;
-
-    if (!waiter->is_taken || !waiter->moves)
-        return NULL;
-    kv_op_read(waiter->op, waiter->size, &op);
-    (void)(kv_op_next(&op, &offset, &from) && kv_op_next(&op, &offset, &to));
-    struct awaited_key *key = awaited_find(node, AWAITED_LIST, op.database, &to);
-    return key != NULL && may_serve_behind(node, key) ? key : NULL;
-}
-
-/* Serves those who have waited longest, until `count` elements are taken. A client that reads for a
- * group does mind if the key has got a value of another type. Returns false if the batch has no room
- * now. */
-static bool serve_oldest(struct node *node, struct awaited_key *key, int64_t count)
-{
-    while (count > 0 && key->free.count > 0) {
-        struct waiter *waiter = oldest_at(key);
-        if (!serve(node, waiter, key, key->kind == AWAITED_GROUP))
-            return false;
-        count -= waiter->is_taken ? most_of(waiter) : 0;
-        for (struct awaited_key *fed; (fed = fed_by(node, waiter)) != NULL;) {
-            waiter = oldest_at(fed);
-            if (!serve(node, waiter, fed, false))
-                return false;
-        }
-    }
-    return true;
-}
-
-/* What a call gives to a key, if it is one of the plain ones. Clients wait for lists and sorted sets
- * that do not exist. */
-static uint32_t count_given(const struct kv_op *op, uint32_t *key_place)
-{
-    *key_place = op->opcode == KV_OP_LMOVE;
-    switch (op->opcode) {
-    case KV_OP_LPUSH:
-        return (op->options & KV_IF_PRESENT) != 0 ? 0 : op->count - 1;
-    case KV_OP_ZADD:
-        return (op->options & KV_IF_PRESENT) != 0 ? 0 : (op->count - 1) / 2;
-    case KV_OP_LMOVE:
-    case KV_OP_XADD:
-        return 1;
-    default:
-        return 0;
-    }
-}
-
-/* If the write may bring nothing, the calls behind it may find nothing. Until that is known, other
- * writes serve nobody: they would pass over those who have waited longest. */
-static bool serve_given(struct node *node, struct awaited_key *key, uint32_t count, bool is_sure)
-{
-    if (!may_serve_behind(node, key))
-        return true;
-    if (!is_sure)
-        key->doubted = node->waiting.batch_last;
-    return serve_oldest(node, key, count);
-}
-
-/* If the batch has no room, the key is looked at when the write is applied. */
-static void serve_behind(struct node *node, const struct kv_op *op, bool is_sure)
-{
-    struct kv_argument name;
-    uint32_t place;
-    size_t offset = 0;
-
-    const uint32_t count = count_given(op, &place);
-    if (count == 0)
-        return;
-    for (uint32_t i = 0; i <= place; i++)
-        (void)kv_op_next(op, &offset, &name);
-    struct awaited_key *key = awaited_find(node, kind_of(op->opcode), op->database, &name);
-    if (key == NULL)
-        return;
-    if (key->kind != AWAITED_GROUPS) {
-        (void)serve_given(node, key, count, is_sure);
-        return;
-    }
-    for (struct list_link *at = key->groups.next; at != &key->groups; at = at->next)
-        if (!serve_given(node, WITHIN(at, struct awaited_key, in_groups), count, is_sure))
-            return;
-}
-
-/* A transaction or script may have many calls, behind its watched keys. */
-void node_serve_behind(struct node *node, const struct kv_op *op)
-{
-    struct kv_argument item;
-    struct kv_op one;
-    size_t offset = 0;
-
-    if (!node_awaits_keys(node))
-        return;
-    if (op->opcode != KV_OP_MULTI) {
-        serve_behind(node, op, op->opcode != KV_OP_LMOVE);
-        return;
-    }
-    const uint64_t watched = (uint64_t)op->numbers[0];
-    for (uint32_t i = 0; kv_op_next(op, &offset, &item); i++) {
-        steps_add_bytes(&node->steps, item.size);
-        if (i >= 2 * watched && kv_op_decode(item.bytes, item.size, &one))
-            serve_behind(node, &one, watched == 0 && one.opcode != KV_OP_LMOVE);
-    }
-}
-
-/* Returns false if the batch has no room now. A key whose calls are under way is marked again when they
- * are applied. */
-static bool look_at_key(struct node *node, struct awaited_key *key)
-{
-    struct node_waiting *waiting = &node->waiting;
-
-    if (key->kind == AWAITED_GROUPS)
-        for (struct list_link *at = key->groups.next; at != &key->groups; at = at->next)
-            node_wanted_changed(node, WITHIN(at, struct awaited_key, in_groups));
-    if (key->free.count > 0 && key->batch < waiting->batch_first) {
-        const int64_t count = count_there(node, key);
-        const uint32_t before = key->free.count;
-        const bool is_lost = count < 0 && key->kind == AWAITED_GROUP;
-        bool has_room = serve_oldest(node, key, count);
-        while (is_lost && has_room && key->free.count > 0) /* all are to hear of it */
-            has_room = serve_oldest(node, key, 1);
-        if (key->free.count < before)
-            key->batch = waiting->batch_last;
-        if (!has_room)
-            return false;
-    }
-    list_remove(&key->in_changed);
-    return true;
-}
-
-/* The first look: takes what is there, or lets the wait begin. The call has all keys, since writes
- * under way may empty some. */
-static bool look_for(struct node *node, struct waiter *waiter)
-{
-    if (waiter->has_left || !finds_something(node, waiter))
-        let_wait(node, waiter);
-    else if (waiter->home->state != WANTED_ABLE)
-        give_back(node, waiter);
-    else
-        return serve(node, waiter, NULL, true);
-    return true;
-}
-
-/* The oldest wait that can be looked for now; NULL: there is none. */
-static struct waiter *next_fresh(const struct node *node)
-{
-    const struct list_link *fresh = &node->wanted.fresh;
-    struct waiter *next = list_is_empty(fresh) ? NULL : WITHIN(fresh->next, struct waiter, in_list);
-
-    return next != NULL && next->after <= node->applied_index ? next : NULL;
 }
 
 /* -- Nodes that cannot deliver ----------------------------------------------------------------- */
@@ -739,7 +459,7 @@ static void watch_home(struct node *node, struct wanted_home *home)
     for (uint32_t i = 0; i < home->capacity; i++) {
         if (home->waiters[i] == NULL || !home->waiters[i]->is_free)
             continue;
-        let_wait(node, home->waiters[i]);
+        leader_keep_blocked(node, home->waiters[i]);
         look_again(node, home->waiters[i]);
         count++;
     }
@@ -751,32 +471,15 @@ static void watch_home(struct node *node, struct wanted_home *home)
 
 /* -- The turn, and the log --------------------------------------------------------------------- */
 
-static void put_back(struct node *node)
-{
-    const struct list_link *returning = &node->wanted.returning;
-    bool has_room = true;
-
-    while (has_room && !list_is_empty(returning))
-        has_room = serve(node, WITHIN(returning->next, struct waiter, in_list), NULL, true);
-}
-
-/* Before the first entry of its term is applied, a leader may lack acknowledged writes. */
 void node_wanted_turn(struct node *node)
 {
     struct node_wanted *wanted = &node->wanted;
-    bool has_room = node->applied_index >= node->raft.term_start_index;
-    struct waiter *next;
 
     for (int i = 0; i < node->raft.peer_count && node->raft.role == RAFT_LEADER; i++)
         watch_pace(node, &node->raft.peers[i], &wanted->paces[i]);
     for (int i = 0; i < WANTED_HOMES_MAX && wanted->homes[i].identity != 0; i++)
         watch_home(node, &wanted->homes[i]);
-    if (has_room)
-        put_back(node);
-    while (has_room && !list_is_empty(&wanted->changed))
-        has_room = look_at_key(node, WITHIN(wanted->changed.next, struct awaited_key, in_changed));
-    while (has_room && (next = next_fresh(node)) != NULL)
-        has_room = look_for(node, next);
+    leader_wake_turn(node);
     tell_ended(node);
     tell_last_entries(node);
 }
@@ -822,7 +525,7 @@ void node_wanted_applied(struct node *node, struct waiter *waiter, bool has_take
     if (!waiter->is_taken)
         return; /* an earlier leader has logged it, and the wait's node was faster to apply it */
     waiter->is_taken = false;
-    let_wait(node, waiter);
+    leader_keep_blocked(node, waiter);
     look_again(node, waiter);
 }
 

@@ -15,8 +15,6 @@ struct reader {
     uint8_t after[ID_SIZE];
 };
 
-#define READER_OF(at) ((struct reader *)(void *)((char *)(at)-offsetof(struct reader, in_list)))
-
 /* -- Reading ----------------------------------------------------------------------------------- */
 
 /* Passes an answer on, unless it says that there is nothing. */
@@ -40,32 +38,21 @@ static void hear(void *context, const struct kv_reply *answer)
     if (!hearing->is_nothing && hearing->to.tell != NULL)
         hearing->to.tell(hearing->to.context, answer);
     if (hearing->is_nothing && answer->type == KV_REPLY_BYTES) {
-        if (!buffer_reserve(&hearing->ids, answer->size))
-            abort();
-        buffer_add(&hearing->ids, answer->bytes, answer->size);
+        buffer_must_add(&hearing->ids, answer->bytes, answer->size);
     }
-}
-
-void node_ask(struct node *node, const struct kv_op *op, uint64_t clock_ms,
-              const struct kv_listener *listener)
-{
-    kv_ask(node->kv, op, clock_ms, listener);
 }
 
 /* -- Waiting ----------------------------------------------------------------------------------- */
 
-/* The second number of the call is when its client stops to wait, since the read may take long. */
-enum client_verdict node_take_reader(struct node *node, struct client *client,
-                                     const struct request *request)
+/* The op's second number carries the client's deadline, since the first read may itself take long. */
+struct request node_first_xread(const struct node *node, const struct request *request)
 {
     struct request read = *request;
 
     read.type = REQUEST_OP;
-    read.is_for_this_node = true;
     read.op.options |= KV_OR_IDS;
     read.op.numbers[1] = (int64_t)node_wait_due_ns(node, request);
-    const enum client_verdict verdict = node_on_request(node, client, &read);
-    return verdict == CLIENT_PENDING ? CLIENT_ALONE : verdict;
+    return read;
 }
 
 static void begin(struct node *node, const struct pending_request *pending, const struct kv_op *op,
@@ -102,7 +89,7 @@ bool node_ask_or_wait(struct node *node, const struct pending_request *pending,
 
     if (!pending->noreply)
         hearing.to = client_listener(pending->client);
-    node_ask(node, op, clock_ms, &listener);
+    kv_ask(node->kv, op, clock_ms, &listener);
     const bool waits = hearing.is_nothing && !client_is_gone(pending->client);
     if (waits)
         begin(node, pending, op, buffer_front(&hearing.ids));
@@ -143,7 +130,7 @@ static uint64_t read_again(struct node *node, const struct reader *reader)
     kv_op_add(&op, reader->key->bytes, reader->key->size);
     kv_op_add(&op, reader->after, ID_SIZE);
     node_ask_for_less(node, &op);
-    node_ask(node, &op, log_clock_ms(&node->clock, node->now_ns), &listener);
+    kv_ask(node->kv, &op, log_clock_ms(&node->clock, node->now_ns), &listener);
     buffer_release(&hearing.ids);
     if (!hearing.is_nothing)
         node_complete_wait(node, wait);
@@ -158,7 +145,7 @@ void node_readers_turn(struct node *node)
     for (uint32_t i = 0; i < READERS_WOKEN_MAX && told < READERS_BYTES_MAX; i++) {
         if (list_is_empty(woken))
             return;
-        struct reader *reader = READER_OF(woken->next);
+        struct reader *reader = CONTAINER_OF(woken->next, struct reader, in_list);
         list_remove(&reader->in_list);
         list_append(&reader->key->readers, &reader->in_list);
         told += read_again(node, reader);

@@ -18,12 +18,8 @@ struct wait;
 #define READERS_WOKEN_MAX 256u
 #define READERS_BYTES_MAX (1u << 20)
 
-/* Takes a REQUEST_WAIT whose call only reads. */
-enum client_verdict node_take_reader(struct node *node, struct client *client,
-                                     const struct request *request);
-/* Answers a read from the store of this node. */
-void node_ask(struct node *node, const struct kv_op *op, uint64_t clock_ms,
-              const struct kv_listener *listener);
+/* Makes the ordinary read with which an XREAD BLOCK begins. */
+struct request node_first_xread(const struct node *node, const struct request *request);
 /* The same for the call that node_take_reader() has made. Returns false if the client waits from now
  * on, and is not to be completed. */
 bool node_ask_or_wait(struct node *node, const struct pending_request *pending,

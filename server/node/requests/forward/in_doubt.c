@@ -1,6 +1,5 @@
 #include "server/node/requests/forward/in_doubt.h"
 
-#include <stdlib.h>
 #include <string.h>
 
 #include "server/base/endian.h"
@@ -79,9 +78,7 @@ static void keep_own_answer(struct node_lane *lane)
     uint32_t front = load_u32(bytes);
     uint32_t size = node_lane_at(lane, lane->seen)->size - front;
 
-    if (!buffer_reserve(&lane->kept, size))
-        abort();
-    buffer_add(&lane->kept, bytes + front, size);
+    buffer_must_add(&lane->kept, bytes + front, size);
     end_answer(lane, before);
 }
 
@@ -119,9 +116,7 @@ static void keep_logged_answer(struct node_lane *lane, const struct kv_record *r
         node_lane_at(lane, lane->seen)->outcome = FORWARDED_MUTE;
         return;
     }
-    if (!buffer_reserve(&lane->kept, said.size))
-        abort();
-    buffer_add(&lane->kept, said.bytes, said.size);
+    buffer_must_add(&lane->kept, said.bytes, said.size);
     end_answer(lane, before);
 }
 

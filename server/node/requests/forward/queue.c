@@ -55,8 +55,7 @@ void node_lane_defer(struct node_lane *lane)
 {
     struct node_forwarded first = *node_lane_at(lane, lane->first);
 
-    if (!buffer_reserve(&lane->requests, first.size))
-        abort();
+    buffer_must_reserve(&lane->requests, first.size); /* first, since it may move the front */
     buffer_add(&lane->requests, buffer_front(&lane->requests), first.size);
     (void)node_lane_pop(lane);
     first.kept = 0;
@@ -100,9 +99,7 @@ void node_lane_drop_gone(struct node_lane *lane, uint64_t end)
         if (i < end && client_is_gone(forwarded.client)) {
             client_complete(forwarded.client, true, &none);
         } else {
-            if (!buffer_reserve(&lane->requests, forwarded.size))
-                abort();
-            buffer_add(&lane->requests, buffer_front(&before), forwarded.size);
+            buffer_must_add(&lane->requests, buffer_front(&before), forwarded.size);
             *node_lane_at(lane, last++) = forwarded;
         }
         buffer_take(&before, forwarded.size);

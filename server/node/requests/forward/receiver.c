@@ -276,7 +276,8 @@ void node_streams_lost(struct node *node, uint32_t peer)
         struct node_stream *stream = &node->streams[i];
         if (!is_used(stream) || stream->from != peer)
             continue;
-        stream->is_asked = false; /* it asks again; or its next process would hear the answer */
+        stream->is_asked =
+            false; /* the sender asks again; its next process must not get this reply */
         node->stream_count -= !is_used(stream);
         if (stream->client == NULL)
             continue;

@@ -2,7 +2,6 @@
 
 #include <assert.h>
 #include <inttypes.h>
-#include <stdlib.h>
 #include <string.h>
 
 #include "server/base/deadline.h"
@@ -27,8 +26,7 @@ static uint32_t put(struct node *node, struct node_lane *lane, const struct requ
 {
     const struct forward_codec_request made = forward_codec_make_request(request);
 
-    if (!buffer_reserve(&lane->requests, made.size))
-        abort();
+    buffer_must_reserve(&lane->requests, made.size);
     forward_codec_encode_request(&made, buffer_end(&lane->requests), &node->steps);
     buffer_added(&lane->requests, made.size);
     return (uint32_t)made.size;
@@ -324,9 +322,7 @@ void node_forward_answers(struct node *node, uint32_t from, const struct peer_st
     if (stream->position != lane->answered)
         return; /* a repeated frame */
     lane->answered += stream->size;
-    if (!buffer_reserve(&lane->answers, stream->size))
-        abort();
-    buffer_add(&lane->answers, stream->bytes, stream->size);
+    buffer_must_add(&lane->answers, stream->bytes, stream->size);
     if (!take_answers(node, lane)) {
         logger_write(&node->logger, LOGGER_ERROR, "answers of another node cannot be read",
                      "peer=%" PRIu32, from);

@@ -50,8 +50,7 @@ static void put(struct node *node, struct haul *haul, const struct request *requ
 {
     const struct forward_codec_request made = forward_codec_make_request(request);
 
-    if (!buffer_reserve(&haul->bytes, made.size))
-        abort();
+    buffer_must_reserve(&haul->bytes, made.size);
     forward_codec_encode_request(&made, buffer_end(&haul->bytes), &node->steps);
     buffer_added(&haul->bytes, made.size);
 }
@@ -74,9 +73,7 @@ static void copy(struct node *node, struct haul *haul, const struct pending_list
 {
     request->acl_hash = pending->rights;
     if (pending->type == REQUEST_SCRIPT) {
-        if (!buffer_reserve(&haul->bytes, pending->asked_size))
-            abort();
-        buffer_add(&haul->bytes, pending_list_asked(list, pending), pending->asked_size);
+        buffer_must_add(&haul->bytes, pending_list_asked(list, pending), pending->asked_size);
     } else if (!pending->is_write) {
         kv_op_read(pending_list_asked(list, pending), pending->asked_size, &request->op);
         put(node, haul, request);
@@ -210,9 +207,7 @@ static void push(struct node *node, const struct haul *haul, const struct taken 
         .noreply = pending->noreply,
     };
 
-    if (!buffer_reserve(&lane->requests, taken->size))
-        abort();
-    buffer_add(&lane->requests, buffer_front(&haul->bytes) + taken->offset, taken->size);
+    buffer_must_add(&lane->requests, buffer_front(&haul->bytes) + taken->offset, taken->size);
     if (client_holder(pending->client) != HOLDER_REFUSER)
         client_set_holder(pending->client, taken->size == 0 ? HOLDER_REFUSER : HOLDER_DEPOSED);
     node_lane_push(lane, &forwarded);

@@ -100,6 +100,16 @@ bool node_reads_are_late(const struct node *node)
            node->now_ns - oldest->told_ns >= node->raft.election_ms_min * NODE_NS_PER_MS;
 }
 
+static void finish_probe(struct node *node, const char *why)
+{
+    struct read_probes *probes = &node->reads.probes;
+
+    probes->count++;
+    probes->finished_ns = node->now_ns;
+    probes->has_succeeded = why == NULL;
+    snprintf(probes->why, sizeof probes->why, "%s", why == NULL ? "" : why);
+}
+
 /* Answers in the order of the questions, also if some are refused, since a connection may have
  * reads in several. */
 void node_answer_local_reads(struct node *node)
@@ -119,7 +129,7 @@ void node_answer_local_reads(struct node *node)
         reads->first++;
         reads->count -= question->ops.count;
         if (question->asks_ready)
-            node_on_ready(node, question->is_refused ? reads->why : NULL);
+            finish_probe(node, question->is_refused ? reads->why : NULL);
         question->asks_ready = false;
         if (question->is_refused)
             node_refuse_reads(node, &question->ops, reads->why);

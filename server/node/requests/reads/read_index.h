@@ -28,6 +28,14 @@ struct node_question {
     bool asks_ready;  /* node_probe_read() */
 };
 
+/* The results of node_probe_read(). */
+struct read_probes {
+    uint64_t count;       /* how many ReadIndex requests with a probe have finished */
+    uint64_t finished_ns; /* when the last probe finished; 0: never */
+    bool has_succeeded;   /* a read would have been served in place of the last probe */
+    char why[256];        /* why the last probe failed */
+};
+
 struct node_reads {
     /* A ring of questions by number. Below `first`: the reads are answered; below `told`: the
      * leader has answered; below `last`: the question is sent. */
@@ -37,6 +45,7 @@ struct node_reads {
     uint64_t count;            /* operations in all questions */
     struct pending_list ended; /* reads that wait for a key to expire (expired_keys.h) */
     char why[256];             /* the reason of the last refusal */
+    struct read_probes probes;
 };
 
 /* Adds the read to the next question. */

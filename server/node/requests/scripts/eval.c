@@ -147,11 +147,6 @@ bool node_scripts_are_busy(const struct node *node)
     return node->scripts.interpreter != NULL && !scripts_are_clean(node->scripts.interpreter);
 }
 
-bool node_scripts_hold_batch(const struct node *node)
-{
-    return node->scripts.some_wait && node->scripts.turn == SCRIPTS_WAIT;
-}
-
 struct scripts *node_new_interpreter(struct node *node)
 {
     struct script_host host = node_script_host;
@@ -243,10 +238,8 @@ bool node_read_by_script(struct node *node, const struct client *client,
     node_run_program(node, &request->op, &own);
     kv_overlay_end(scripts->overlay);
     bool has_read = scripts->program.budget.reached == NULL;
-    if (has_read && !buffer_reserve(answer, own.size))
-        abort();
     if (has_read)
-        buffer_add(answer, buffer_front(&own), own.size);
+        buffer_must_add(answer, buffer_front(&own), own.size);
     buffer_release(&own);
     return has_read;
 }
@@ -339,8 +332,7 @@ static void add_command(struct node *node, const struct kv_record *record)
     const struct kv_cost cost = node_program_cost(node);
 
     node_count_record(&node->waiting, size, &cost);
-    if (!buffer_reserve(commands, size))
-        abort();
+    buffer_must_reserve(commands, size);
     buffer_added(commands, encode_record(record, buffer_end(commands), &node->steps));
 }
 
@@ -382,7 +374,8 @@ static enum client_verdict hold(struct node *node, struct client *client,
 }
 
 enum client_verdict node_take_script(struct node *node, struct client *client,
-                                     const struct request *request)
+                                     const struct request *request,
+                                     const struct kv_record *identity)
 {
     struct node_scripts *scripts = &node->scripts;
     struct buffer answer = { 0 };
@@ -393,7 +386,7 @@ enum client_verdict node_take_script(struct node *node, struct client *client,
     if (!node_takes_ops(node) || !begin(node))
         return hold(node, client, request);
     node_begin_program(node, client, request);
-    node_identify(client, &scripts->program.identity);
+    scripts->program.identity = *identity;
     node_run_program(node, &request->op, &answer);
     const char *limit = scripts->program.budget.reached;
     if (limit == script_too_slow) {
@@ -423,25 +416,6 @@ enum client_verdict node_take_script(struct node *node, struct client *client,
         return node_refuse(client, request, REPLY_UNAVAILABLE, node_script_cannot_expire,
                            &node->counters.unavailable);
     return CLIENT_PENDING;
-}
-
-uint64_t node_put_scripts_first(struct node *node)
-{
-    struct node_waiting *waiting = &node->waiting;
-    struct node_scripts *scripts = &node->scripts;
-    size_t size = scripts->commands.size;
-
-    if (size == 0)
-        return 0;
-    node_reserve_batch(waiting, size);
-    uint8_t *first = waiting->bytes + ENTRY_HEADER_SIZE;
-    memmove(first + size, first, waiting->size - ENTRY_HEADER_SIZE);
-    steps_copy(&node->steps, first, buffer_front(&scripts->commands), size);
-    waiting->size += size;
-    buffer_take(&scripts->commands, size);
-    buffer_let_go(&scripts->commands);
-    pending_list_join(&scripts->ops, &waiting->ops);
-    return scripts->clock_ms;
 }
 
 void node_answer_script(struct node *node, const struct pending_list *list,

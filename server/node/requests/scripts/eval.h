@@ -86,15 +86,11 @@ struct node_scripts {
 void node_scripts_turn(struct node *node);
 /* Runs a script, or lets it wait for a later turn. */
 enum client_verdict node_take_script(struct node *node, struct client *client,
-                                     const struct request *request);
+                                     const struct request *request,
+                                     const struct kv_record *identity);
 void node_make_interpreter(struct node *node);
 /* Whether the next turn must not block, because the interpreter still has to clean up. */
 bool node_scripts_are_busy(const struct node *node);
-/* Whether the turn's batch has to wait for scripts. */
-bool node_scripts_hold_batch(const struct node *node);
-/* Puts the scripts' writes before the other commands of the turn's batch. Returns the log clock that
- * its entry must have; 0: there are none. */
-uint64_t node_put_scripts_first(struct node *node);
 /* Runs the client's program on the store as it is, at its clock, if the program only reads, and
  * appends its answer to `answer`. Returns false, and appends nothing, if it writes or reaches a limit.
  * For a node that does not lead. */
@@ -153,9 +149,3 @@ enum client_verdict node_take_scripts(struct node *node, struct client *client,
  * function. Returns NULL or an error in Redis's words. */
 const char *node_resolve_scripts(struct node *node, const struct request *request,
                                  struct request *resolved);
-/* Answers the current request with these pieces. Nothing else may be pending. */
-enum client_verdict node_answer_pieces(struct client *client, const struct request *request,
-                                       const struct buffer *answer);
-/* Answers with an error in Redis's words: now, or after the requests before it. */
-enum client_verdict node_tell_error(struct client *client, const struct request *request,
-                                    const char *text);

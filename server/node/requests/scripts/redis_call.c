@@ -3,7 +3,6 @@
 #include <assert.h>
 #include <inttypes.h>
 #include <stdio.h>
-#include <stdlib.h>
 #include <string.h>
 
 #include "server/client/auth/acl.h"
@@ -130,8 +129,7 @@ static void keep_call(struct node_program *program, const struct kv_op *op)
 {
     size_t size = kv_argument_size(kv_op_size(op));
 
-    if (!buffer_reserve(&program->calls, size))
-        abort();
+    buffer_must_reserve(&program->calls, size);
     kv_op_encode_argument(op, buffer_end(&program->calls));
     buffer_added(&program->calls, size);
     program->count++;
@@ -262,8 +260,7 @@ static void find_keys(struct node *node, const struct kv_op *op, const struct he
     } while (parts.cursor != 0 && parts.first.type == KV_REPLY_ARRAY &&
              script_look(hearing->budget));
     answer_put(hearing->answer, &parts.first);
-    if (!buffer_reserve(hearing->answer, others.size))
-        abort();
+    buffer_must_reserve(hearing->answer, others.size);
     steps_copy(&node->steps, buffer_end(hearing->answer), buffer_front(&others), others.size);
     buffer_added(hearing->answer, others.size);
     buffer_release(&others);

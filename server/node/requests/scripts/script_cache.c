@@ -122,30 +122,6 @@ static void tell_known(struct scripts *interpreter, const struct kv_op *op, stru
                                        .number = scripts_find(interpreter, &hash, &source) });
 }
 
-enum client_verdict node_answer_pieces(struct client *client, const struct request *request,
-                                       const struct buffer *answer)
-{
-    struct kv_listener listener = client_listener(client);
-
-    if (!request->noreply)
-        answer_tell(buffer_front(answer), answer->size, &listener);
-    client_answer(client, request, NULL);
-    return CLIENT_ANSWERED;
-}
-
-enum client_verdict node_tell_error(struct client *client, const struct request *request,
-                                    const char *text)
-{
-    struct buffer answer = { 0 };
-
-    if (client_outstanding(client) != 0)
-        return CLIENT_LATER;
-    answer_put_error(&answer, text);
-    enum client_verdict verdict = node_answer_pieces(client, request, &answer);
-    buffer_release(&answer);
-    return verdict;
-}
-
 enum client_verdict node_take_scripts(struct node *node, struct client *client,
                                       const struct request *request)
 {

@@ -1,8 +1,11 @@
-#include "server/node/requests/ready.h"
-
-#include <stdio.h>
+#include "server/node/report/readyz.h"
 
 #include "server/node/state.h"
+
+static bool is_probing(const struct node *node)
+{
+    return node->reads.probes.count < node->ready.probe;
+}
 
 static bool is_within(const struct node *node, uint64_t since_ns, uint64_t limit_ms)
 {
@@ -19,21 +22,22 @@ static bool has_waited(const struct node *node)
 enum node_readiness node_ask_ready(struct node *node, const char **why)
 {
     struct node_ready *ready = &node->ready;
+    const struct read_probes *probes = &node->reads.probes;
 
     if (node->phase != NODE_RUNNING) {
         *why = "this node is stopping";
         return NODE_IS_NOT_READY;
     }
-    bool is_fresh = ready->answered_ns != 0 && is_within(node, ready->answered_ns, NODE_READY_MS);
+    bool is_fresh = probes->finished_ns != 0 && is_within(node, probes->finished_ns, NODE_READY_MS);
 
-    *why = ready->why;
+    *why = probes->why;
     if (is_fresh)
-        return ready->is_ready ? NODE_IS_READY : NODE_IS_NOT_READY;
-    if (!ready->is_asked) {
-        ready->is_asked = node_probe_read(node);
+        return probes->has_succeeded ? NODE_IS_READY : NODE_IS_NOT_READY;
+    if (!is_probing(node)) {
+        ready->probe = probes->count + node_probe_read(node);
         ready->asked_ns = node->now_ns;
     }
-    if (!ready->is_asked) {
+    if (!is_probing(node)) {
         *why = "too many reads wait for the leader";
         return NODE_IS_NOT_READY;
     }
@@ -45,21 +49,11 @@ enum node_readiness node_ask_ready(struct node *node, const char **why)
     return NODE_IS_NOT_READY;
 }
 
-void node_on_ready(struct node *node, const char *why)
-{
-    struct node_ready *ready = &node->ready;
-
-    ready->is_asked = false;
-    ready->answered_ns = node->now_ns;
-    ready->is_ready = why == NULL;
-    snprintf(ready->why, sizeof ready->why, "%s", why == NULL ? "" : why);
-}
-
 uint64_t node_ready_deadline_ns(const struct node *node)
 {
     const struct node_ready *ready = &node->ready;
 
-    return ready->is_asked && !has_waited(node)
+    return is_probing(node) && !has_waited(node)
                ? ready->asked_ns + NODE_READY_LIMIT_MS * NODE_NS_PER_MS
                : 0;
 }

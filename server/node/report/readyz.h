@@ -18,11 +18,8 @@ struct node;
 #define NODE_READY_LIMIT_MS 800
 
 struct node_ready {
-    bool is_asked;        /* a question is under way */
-    uint64_t asked_ns;    /* when the first request for this question came */
-    uint64_t answered_ns; /* 0: never */
-    bool is_ready;        /* the last answer */
-    char why[256];        /* the reason if it is not ready */
+    uint64_t asked_ns; /* when the first HTTP request for the current probe came */
+    uint64_t probe;    /* that probe is over when `count` of struct read_probes reaches this */
 };
 
 enum node_readiness { NODE_IS_READY, NODE_IS_NOT_READY, NODE_IS_ASKING };
@@ -30,6 +27,4 @@ enum node_readiness { NODE_IS_READY, NODE_IS_NOT_READY, NODE_IS_ASKING };
 /* Returns whether the node is ready, or asks. `why`: the reason, as a sentence; borrowed until the
  * next turn. */
 enum node_readiness node_ask_ready(struct node *node, const char **why);
-/* Call it with the answer: `why` the node is not ready, or NULL if it is. */
-void node_on_ready(struct node *node, const char *why);
 uint64_t node_ready_deadline_ns(const struct node *node); /* 0: none */

@@ -1,0 +1,190 @@
+#include "server/node/requests/reads/serve.h"
+
+#include <assert.h>
+
+#include "server/node/effects.h"
+#include "server/node/state.h"
+
+void node_tell_index(const struct node *node, struct client *client, uint64_t index)
+{
+    struct kv_listener listener = client_listener(client);
+    const uint64_t numbers[] = { index, log_clock_ms(&node->clock, node->now_ns) };
+
+    for (int i = 0; i < 2; i++)
+        listener.tell(listener.context,
+                      &(struct kv_reply){ .type = KV_REPLY_NUMBER, .number = (int64_t)numbers[i] });
+}
+
+/* `key`: the place of the call's first key in the store, if known. Returns false if the client waits
+ * from now on. */
+static bool answer_call(struct node *node, const struct pending_list *list,
+                        const struct pending_request *pending, const struct kv_key *key)
+{
+    struct kv_listener listener = client_listener(pending->client);
+    struct kv_op op;
+
+    kv_op_read(pending_list_asked(list, pending), pending->asked_size, &op);
+    op.slot = key->slot;
+    op.key_hash = key->hash;
+    if (op.opcode != KV_OP_LITERAL && !node_has_rights(node, pending->rights)) {
+        node_tell_lost_rights(&listener);
+        return true;
+    }
+    const uint64_t clock_ms = log_clock_ms(&node->clock, node->now_ns);
+    if (node_may_wait(&op))
+        return node_ask_or_wait(node, pending, &op, clock_ms);
+    const struct kv_listener *to = pending->noreply ? NULL : &listener;
+    if (pending->is_for_this_node &&
+        !node_freeze_if_asked(node, pending->client, &op, clock_ms, to))
+        return true;
+    const uint64_t looked_ns = node->breath.looked_ns;
+    steps_add(&node->steps);
+    kv_ask(node->kv, &op, clock_ms, to);
+    if (node->breath.looked_ns != looked_ns)
+        node_note_long(node, &op, looked_ns);
+    return true;
+}
+
+static void answer_read(struct node *node, const struct pending_list *list,
+                        const struct pending_request *pending, const struct kv_key *key)
+{
+    if (pending->type == REQUEST_SCRIPT) {
+        node_answer_script(node, list, pending);
+        return;
+    }
+    node->counters.reads++;
+    if (pending->type != REQUEST_OP)
+        node_tell_index(node, pending->client, node->applied_index);
+    else if (!answer_call(node, list, pending, key)) {
+        node->waiting.count--;
+        return;
+    }
+    node_complete_streamed(node, pending);
+}
+
+void node_answer_read(struct node *node, const struct pending_list *list,
+                      const struct pending_request *pending)
+{
+    answer_read(node, list, pending, &(struct kv_key){ 0 });
+}
+
+/* Prefetches the keys of the next reads from `first` on, up to KV_PREFETCH_MAX. */
+static void look_ahead(const struct node *node, const struct pending_list *list, size_t first,
+                       struct kv_key *keys)
+{
+    uint32_t count = 0;
+
+    for (size_t i = first; i < list->count && count < KV_PREFETCH_MAX; i++)
+        keys[count++] = list->ops[i].type == REQUEST_OP
+                            ? kv_op_key(pending_list_asked(list, &list->ops[i]))
+                            : (struct kv_key){ 0 };
+    kv_prefetch(node->kv, keys, count);
+}
+
+/* Operations that were moved to another list have no client here. */
+void node_answer_reads(struct node *node, struct pending_list *list, struct pending_list *ended)
+{
+    const bool may_wait = list->count > 0 && node_may_meet_ended(node, ended);
+    struct kv_key keys[KV_PREFETCH_MAX];
+
+    for (size_t i = 0; i < list->count; i++) {
+        if (i % KV_PREFETCH_MAX == 0)
+            look_ahead(node, list, i, keys);
+        if (list->ops[i].client == NULL)
+            continue;
+        if (may_wait)
+            node_take_read(node, ended, list, &list->ops[i]);
+        else
+            answer_read(node, list, &list->ops[i], &keys[i % KV_PREFETCH_MAX]);
+    }
+    pending_list_clear(list);
+}
+
+/* -- Read rounds ------------------------------------------------------------------------------- */
+
+/* A ticket is the number of the round that collects reads, plus 1. */
+uint64_t node_confirm_leader(struct node *node)
+{
+    return node->waiting.ticket_last = node->waiting.round_last + 1;
+}
+
+/* Whether a ticket has no open round: it is new, or node_fail_waiting() has dropped its round. */
+static bool has_lone_ticket(const struct node *node)
+{
+    const struct node_waiting *waiting = &node->waiting;
+
+    return waiting->ticket_confirmed < waiting->ticket_last && node->raft.role == RAFT_LEADER &&
+           (waiting->ticket_last > waiting->round_last ||
+            waiting->round_first == waiting->round_last);
+}
+
+void node_open_round(struct node *node)
+{
+    struct node_waiting *waiting = &node->waiting;
+    struct raft_event event = { .type = RAFT_READ };
+    struct node_round *collecting = node_collecting_round(waiting);
+    const uint64_t newest = node->raft.round;
+
+    if ((collecting->ops.count == 0 && !has_lone_ticket(node)) || !node_round_can_open(node))
+        return;
+    node_step(node, &event, NULL);
+    if (node->phase == NODE_FAILED)
+        return;
+    assert(node->effects.refusal ==
+           RAFT_ACCEPTED); /* otherwise the waiting clients were answered */
+    node->counters.read_rounds += node->effects.round != newest; /* none with a lease */
+    collecting->round = node->effects.round;
+    collecting->needed = 0;
+    waiting->round_last++;
+    assert(node_collecting_round(waiting)->ops.capacity == 0);
+    node_collecting_round(waiting)->ops = pending_spares_take(&waiting->spares);
+    if (node->effects.released_count > 0) /* released at once: the only voter, or a lease */
+        node_release_reads(node, &node->effects.released[node->effects.released_count - 1]);
+}
+
+/* Reads of released rounds whose index the store has applied. */
+void node_answer_rounds(struct node *node)
+{
+    struct node_waiting *waiting = &node->waiting;
+
+    while (waiting->round_first != waiting->round_last) {
+        struct node_round *round = &waiting->rounds[waiting->round_first % NODE_ROUNDS_MAX];
+        if (round->needed == 0 || round->needed > node->applied_index)
+            return;
+        node_answer_reads(node, &round->ops, &waiting->ended);
+        pending_spares_give(&waiting->spares, &round->ops);
+        round->round = round->needed = 0;
+        waiting->ticket_confirmed = ++waiting->round_first;
+    }
+}
+
+/* Moves reads to a later batch if their connection has a write there. */
+static void move_after_writes(struct node *node, struct pending_list *list, uint64_t needed)
+{
+    struct node_waiting *waiting = &node->waiting;
+
+    for (size_t i = 0; i < list->count; i++) {
+        struct pending_request *pending = &list->ops[i];
+        struct node_batch *batch = &waiting->batches[pending->after % NODE_BATCHES_MAX];
+        if (node_unapplied_batch(waiting, pending->after) == 0 || batch->index <= needed)
+            continue;
+        pending_list_push(&batch->after, pending, pending_list_asked(list, pending));
+        pending->client = NULL;
+    }
+}
+
+void node_release_reads(struct node *node, const struct raft_released *released)
+{
+    struct node_waiting *waiting = &node->waiting;
+
+    for (uint64_t i = waiting->round_first; i != waiting->round_last; i++) {
+        struct node_round *round = &waiting->rounds[i % NODE_ROUNDS_MAX];
+        if (round->round > released->round)
+            break;
+        if (round->needed != 0)
+            continue;
+        round->needed = released->index;
+        move_after_writes(node, &round->ops, round->needed);
+    }
+    node_answer_rounds(node);
+}

@@ -1,0 +1,64 @@
+#include "server/node/requests/reply.h"
+
+#include "server/node/state.h"
+#include "server/script/answer.h"
+
+/* Answers the request now, or after the requests before it. */
+enum client_verdict node_reply_in_order(struct client *client, const struct request *request,
+                                        const struct reply *reply)
+{
+    if (client_outstanding(client) != 0)
+        return CLIENT_LATER;
+    client_answer(client, request, reply);
+    return CLIENT_ANSWERED;
+}
+
+enum client_verdict node_refuse(struct client *client, const struct request *request,
+                                enum reply_error error, const char *text, uint64_t *counter)
+{
+    struct reply reply = { .type = REPLY_ERROR, .error = error, .text = text };
+    enum client_verdict verdict = node_reply_in_order(client, request, &reply);
+
+    if (verdict == CLIENT_ANSWERED)
+        (*counter)++;
+    if (verdict == CLIENT_ANSWERED && (error == REPLY_NO_SPACE || error == REPLY_REFUSED) &&
+        (request->type == REQUEST_OP || request->type == REQUEST_SCRIPT ||
+         request->type == REQUEST_WAIT))
+        client_note_limit(client, &request->op, text);
+    return verdict;
+}
+
+enum client_verdict node_answer_pieces(struct client *client, const struct request *request,
+                                       const struct buffer *answer)
+{
+    struct kv_listener listener = client_listener(client);
+
+    if (!request->noreply)
+        answer_tell(buffer_front(answer), answer->size, &listener);
+    client_answer(client, request, NULL);
+    return CLIENT_ANSWERED;
+}
+
+enum client_verdict node_tell_error(struct client *client, const struct request *request,
+                                    const char *text)
+{
+    struct buffer answer = { 0 };
+
+    if (client_outstanding(client) != 0)
+        return CLIENT_LATER;
+    answer_put_error(&answer, text);
+    enum client_verdict verdict = node_answer_pieces(client, request, &answer);
+    buffer_release(&answer);
+    return verdict;
+}
+
+#define ANSWER_BYTES_MAX (UINT64_C(2) << 30) /* sizes of answers have 32 bits */
+
+uint64_t node_reply_max(const struct node *node)
+{
+    const struct config_limits *limits = &node->config->limits;
+    const uint64_t half = limits->client_memory_bytes / 2;
+    const uint64_t most = half < ANSWER_BYTES_MAX ? half : ANSWER_BYTES_MAX;
+
+    return most > limits->output_bytes ? most : limits->output_bytes;
+}
