@@ -1,5 +1,5 @@
 /* Requests that a node forwards for its clients, and the answers: the content of a stream between
- * two nodes (server/peer/stream.h). Pure functions over bytes. The numbers of enum reply_error and
+ * two nodes (server/peer/channel.h). Pure functions over bytes. The numbers of enum reply_error and
  * kv_reply_type are sent too.
  *
  *     request                                    piece of an answer

@@ -32,7 +32,7 @@ static void on_swap(void *context)
 {
     struct node *node = context;
 
-    node->awaited.have_all_changed = true; /* an entry may have millions of these */
+    node->blocked_keys.have_all_changed = true; /* an entry may have millions of these */
 }
 
 static void on_users(void *context)
@@ -45,8 +45,8 @@ static void on_users(void *context)
 /* `raftkv recover` applies a log without clients. What it saves knows the last change all the same. */
 static void observe(struct node *node, const struct entry *entry)
 {
-    const bool wants_events =
-        node->clients != NULL && (clients_want_events(node->clients) || node_awaits_keys(node));
+    const bool wants_events = node->clients != NULL &&
+                              (clients_want_events(node->clients) || node_has_blocked_keys(node));
 
     node->observer = (struct kv_observer){
         .on_message = node->clients != NULL ? on_message : NULL,
@@ -77,7 +77,7 @@ static void begin_entry(struct node *node, const struct entry *entry)
     node_limit_store(node);
     observe(node, entry);
     kv_begin(node->kv, entry->clock_ms);
-    node_retry_ended(node);
+    node_retry_expired_reads(node);
     observe(node, entry); /* a client may have begun to wait */
 }
 
@@ -116,7 +116,8 @@ static void apply_genesis(struct node *node, const struct entry *entry)
 }
 
 /* The members have been in force since the entry was appended; now they are final. */
-static void apply_members(struct node *node, const struct entry *entry, struct pending_list *ops)
+static void apply_members(struct node *node, const struct entry *entry,
+                          struct pending_list *requests)
 {
     struct members members;
 
@@ -126,7 +127,7 @@ static void apply_members(struct node *node, const struct entry *entry, struct p
     }
     begin_entry(node, entry);
     node_apply_members(node, &members, entry->index);
-    node_reply_to_change(node, ops, entry->index);
+    node_reply_to_change(node, requests, entry->index);
 }
 
 static void apply_level(struct node *node, const struct entry *entry)
@@ -143,10 +144,10 @@ static void apply_level(struct node *node, const struct entry *entry)
 }
 
 /* Answers the reads in `ops` from `next` up to the next write. Returns its position. */
-static size_t answer_batched_reads(struct node *node, struct pending_list *ops, size_t next)
+static size_t answer_batched_reads(struct node *node, struct pending_list *requests, size_t next)
 {
-    while (next < ops->count && !ops->ops[next].is_write)
-        node_answer_read(node, ops, &ops->ops[next++]);
+    while (next < requests->count && !requests->items[next].is_write)
+        node_serve_read(node, requests, &requests->items[next++]);
     return next;
 }
 
@@ -173,7 +174,8 @@ static uint32_t next_commands(const struct node *node, const uint8_t *bytes, siz
 
 /* `op`: the operation in `ops` that waits for this command; NULL: none does. */
 static void apply_command(struct node *node, const struct kv_record *record,
-                          const struct pending_list *ops, const struct pending_request *pending)
+                          const struct pending_list *requests,
+                          const struct pending_request *pending)
 {
     struct kv_listener listener;
 
@@ -182,7 +184,7 @@ static void apply_command(struct node *node, const struct kv_record *record,
     if (!has_client || pending->type == REQUEST_SCRIPT) {
         kv_apply(node->kv, record, NULL);
         if (has_client)
-            node_answer_script(node, ops, pending);
+            node_reply_to_script(node, requests, pending);
         return;
     }
     listener = client_listener(pending->client);
@@ -200,14 +202,15 @@ static void note_long(struct node *node, const struct kv_record *record, uint64_
 }
 
 /* `ops`: the operations that wait for these commands; empty on a node that did not propose them. */
-static void apply_commands(struct node *node, const struct entry *entry, struct pending_list *ops)
+static void apply_commands(struct node *node, const struct entry *entry,
+                           struct pending_list *requests)
 {
     const uint8_t *bytes = entry->payload;
     size_t left = entry->size - ENTRY_HEADER_SIZE;
     size_t next = 0;
     uint32_t place = 0;
     const struct raft_pos pos = { entry->term, entry->index };
-    bool is_ours = ops->count > 0;
+    bool is_ours = requests->count > 0;
 
     begin_entry(node, entry);
     while (left > 0) {
@@ -221,14 +224,14 @@ static void apply_commands(struct node *node, const struct entry *entry, struct 
             return;
         }
         for (uint32_t i = 0; i < count; i++, place++) {
-            next = answer_batched_reads(node, ops, next);
-            assert(!is_ours || next < ops->count);
-            const struct pending_request *pending = is_ours ? &ops->ops[next++] : NULL;
+            next = answer_batched_reads(node, requests, next);
+            assert(!is_ours || next < requests->count);
+            const struct pending_request *pending = is_ours ? &requests->items[next++] : NULL;
             const uint64_t looked_ns = node->breath.looked_ns;
             steps_add(&node->steps);
-            if (!node_apply_wait(node, &commands[i]) &&
+            if (!node_apply_pop(node, &commands[i]) &&
                 (is_ours || !node_apply_forwarded(node, pos, place, &commands[i])))
-                apply_command(node, &commands[i], ops, pending);
+                apply_command(node, &commands[i], requests, pending);
             if (node->breath.looked_ns != looked_ns)
                 note_long(node, &commands[i], looked_ns);
             node_refresh_users(node);
@@ -236,8 +239,8 @@ static void apply_commands(struct node *node, const struct entry *entry, struct 
         bytes += used;
         left -= used;
     }
-    next = answer_batched_reads(node, ops, next);
-    assert(next == ops->count);
+    next = answer_batched_reads(node, requests, next);
+    assert(next == requests->count);
 }
 
 /* Those who wait for changes read them when the whole entry is applied. */
@@ -245,18 +248,18 @@ static void tell_changes(struct node *node)
 {
     static const struct kv_argument name = { (const uint8_t *)KV_CHANGES, sizeof KV_CHANGES - 1 };
 
-    if (node->awaited.have_all_changed)
+    if (node->blocked_keys.have_all_changed)
         node_all_keys_changed(node);
-    node->awaited.have_all_changed = false;
-    if (node_awaits_keys(node) && kv_last_change(node->kv).entry == node->applied_index)
+    node->blocked_keys.have_all_changed = false;
+    if (node_has_blocked_keys(node) && kv_last_change(node->kv).entry == node->applied_index)
         node_key_changed(node, 0, &name);
 }
 
 static void apply_entry(struct node *node, const struct entry *entry)
 {
     struct pending_list none = { 0 };
-    struct pending_list *waiting = node_waiting_for(node, entry->index);
-    struct pending_list *ops = waiting != NULL ? waiting : &none;
+    struct pending_list *waiting = node_pending_for(node, entry->index);
+    struct pending_list *requests = waiting != NULL ? waiting : &none;
 
     if (entry->kind != ENTRY_GENESIS && node->kv == NULL) {
         fail_to_apply(node, entry, "the log does not begin with a genesis entry");
@@ -271,7 +274,7 @@ static void apply_entry(struct node *node, const struct entry *entry)
         begin_entry(node, entry);
         break;
     case ENTRY_MEMBERS:
-        apply_members(node, entry, ops);
+        apply_members(node, entry, requests);
         break;
     case ENTRY_LEVEL:
         apply_level(node, entry);
@@ -279,7 +282,7 @@ static void apply_entry(struct node *node, const struct entry *entry)
     case ENTRY_COMMANDS:
         node->store_source.shared = entry->shared;
         node->store_source.size = entry->size;
-        apply_commands(node, entry, ops);
+        apply_commands(node, entry, requests);
         node->store_source.shared = NULL;
         node->store_source.size = 0;
         break;
@@ -292,8 +295,8 @@ static void apply_entry(struct node *node, const struct entry *entry)
     tell_changes(node);
     node_mark(node);
     if (waiting != NULL)
-        node_answer_reads(node, node_end_batch(node), &node->waiting.ended);
-    node_answer_rounds(node);
+        node_serve_reads(node, node_end_batch(node), &node->pending.expiring);
+    node_serve_rounds(node);
 }
 
 static void note_most(uint64_t *most, uint64_t now)

@@ -304,7 +304,7 @@ void node_watch_commits(struct node *node)
                      "commit_index=%" PRIu64 " last_index=%" PRIu64
                      " hint=\"the disks of a majority are full or not responding\"",
                      raft->commit_index, raft->last_index);
-        node_fail_waiting(node,
+        node_fail_pending(node,
                           "nothing commits: the disks of a majority are full or not responding");
         node->commits.are_stalled = true;
     }

@@ -75,8 +75,8 @@ void node_keep_own_entry(struct node *node, enum entry_kind kind, uint8_t *bytes
             node->entry_ms != 0 ? node->entry_ms : log_clock_next_ms(&node->clock, node->now_ns),
         .count = count,
     };
-    if (node->waiting.proposed != NULL && bytes == node->waiting.proposed->bytes)
-        entry.shared = node->waiting.proposed;
+    if (node->pending.proposed != NULL && bytes == node->pending.proposed->bytes)
+        entry.shared = node->pending.proposed;
     /* a start takes entries of any other kind as proof that the first entry has committed */
     assert(kind == ENTRY_GENESIS || kind == ENTRY_NOOP || node->kv != NULL);
     entry_seal(bytes, storage_chain(node->storage, entry.index - 1), &entry, &node->steps);
@@ -135,9 +135,9 @@ static void note_role(struct node *node, const struct raft_event *event)
     if (raft->role != RAFT_LEADER) {
         if (event->type != RAFT_APPEND) /* otherwise carry_out() has done it */
             node_depose(node);
-        node_fail_waiting(node, "the leadership was lost before the answer was certain");
-        node_forget_wanted(node);
-        node_end_streams(node);
+        node_fail_pending(node, "the leadership was lost before the answer was certain");
+        node_leader_queue_clear(node);
+        node_end_channels(node);
     }
 }
 
@@ -148,7 +148,7 @@ static void note_role(struct node *node, const struct raft_event *event)
  * in a turn: a leader that has just restarted may have its whole log to apply. */
 static void answer_committed(struct node *node, const struct raft_event *event)
 {
-    if (node->waiting.count > 0 && event->type != RAFT_APPEND)
+    if (node->pending.count > 0 && event->type != RAFT_APPEND)
         (void)node_apply(node);
 }
 
@@ -186,8 +186,8 @@ static void carry_out(struct node *node, const struct raft_event *event,
     if (effects->save_vote)
         node_save_vote(node);
     if (event->type == RAFT_INSTALLED) { /* its entries are not applied, even if the log has them */
-        node_miss_entries(node);
-        node_miss_waits(node);
+        node_forward_on_snapshot(node);
+        node_blocking_on_snapshot(node);
     }
     if (effects->log_reset)
         node_reset_log(node);

@@ -36,13 +36,13 @@ void node_sum_requests(const struct node *node, struct durations *writes, struct
 
 void node_time_commits(struct node *node)
 {
-    const struct node_waiting *waiting = &node->waiting;
+    const struct node_pending *state = &node->pending;
     struct node_times *times = &node->times;
 
-    if (times->committed < waiting->batch_first)
-        times->committed = waiting->batch_first;
-    for (; times->committed < waiting->batch_last; times->committed++) {
-        const struct node_batch *batch = &waiting->batches[times->committed % NODE_BATCHES_MAX];
+    if (times->committed < state->batch_first)
+        times->committed = state->batch_first;
+    for (; times->committed < state->batch_last; times->committed++) {
+        const struct node_batch *batch = &state->batches[times->committed % NODE_BATCHES_MAX];
         if (batch->index > node->raft.commit_index)
             return;
         durations_add(&times->commit, node->now_ns - batch->proposed_ns);

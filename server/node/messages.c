@@ -179,14 +179,14 @@ void node_on_peer_up(void *context, uint32_t id, uint64_t incarnation, uint64_t 
     logger_write(&node->logger, LOGGER_INFO, "peer up",
                  "peer=%" PRIu32 " incarnation=%016" PRIx64 " away_ms=%" PRIu64 " tls=%s", id,
                  incarnation, away_ms, peers_is_encrypted(node->peers, id) ? "yes" : "no");
-    known->lost_ns = known->summary_ns = known->asked_audience = 0;
+    known->lost_ns = known->summary_ns = known->pending_numsub = 0;
     node->members.next_ns = 0; /* its data directory may be new */
     node->address.next_ns = 0; /* our address may be new to it */
     bool is_another = known->boot != 0 && known->boot != boot;
     if (is_another) {
         known->address.host[0] = '\0';
         node_keep_acknowledged(node, known, incarnation);
-        known->newest_stream = 0;
+        known->newest_channel = 0;
     }
     known->is_linked = true;
     known->acknowledged.at_ns = 0;
@@ -208,9 +208,9 @@ void node_on_peer_down(void *context, uint32_t id, const char *why)
                  logger_quote(why, quoted));
     node_transfer_lost(node, id);
     node_forward_lost(node, id);
-    node_streams_lost(node, id);
-    node_waits_lost(node, id);
-    node_wanted_lost(node, id);
+    node_channels_lost(node, id);
+    node_blocking_lost(node, id);
+    node_leader_queue_lost(node, id);
     node_known(node, id)->is_linked = false;
     node_known(node, id)->lost_ns = node->now_ns;
     node_step(node, &event, NULL);
@@ -429,12 +429,13 @@ static void tell_commit(struct node *node)
 
     if (raft->role != RAFT_LEADER || raft->commit_index < raft->term_start_index)
         return;
-    if (commits->told_term == raft->term && !node->wanted.has_served && !commits->has_message &&
+    if (commits->told_term == raft->term && !node->leader_queue.has_served &&
+        !commits->has_message &&
         !(commits->told_index < raft->commit_index && others_hear_events(node)))
         return;
     commits->told_term = raft->term;
     commits->told_index = raft->commit_index;
-    commits->has_message = node->wanted.has_served = false;
+    commits->has_message = node->leader_queue.has_served = false;
     node_step(node, &event, NULL);
 }
 

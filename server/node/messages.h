@@ -35,7 +35,7 @@ struct node_known {
     bool is_linked;             /* connected: between on_up and on_down */
     uint64_t incarnation, boot; /* of the last connection; 0: there was none */
     /* number of the newest stream that its process has begun (node/requests/forward/receiver.c) */
-    uint64_t newest_stream;
+    uint64_t newest_channel;
     /* It was refused because it came back with another data directory. */
     bool is_refused;
     /* What the node has reported of its log on this connection, and our conclusions
@@ -58,7 +58,7 @@ struct node_known {
     struct peer_summary summary; /* the newest summary from this node */
     uint64_t summary_ns;         /* when it came; 0: none has come on this connection */
     uint64_t busy_ns;            /* when one with PEER_IS_BUSY last came; 0: never */
-    uint64_t asked_audience;     /* the question that it has not answered; 0: none */
+    uint64_t pending_numsub;     /* the question that it has not answered; 0: none */
     uint64_t lost_ns;            /* when the connection was lost; 0: it is up, or there was none */
     struct node_outgoing outgoing;
 };

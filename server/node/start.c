@@ -47,10 +47,10 @@ static int start_peers(struct node *node, struct error *error)
         .context = node,
         .on_message = node_on_message,
         .on_report = node_on_report,
-        .on_stream = node_on_stream,
+        .on_channel = node_on_channel,
         .on_summary = node_on_summary,
-        .on_audience = node_on_audience,
-        .on_wait = node_on_wait,
+        .on_audience = node_on_numsub,
+        .on_block = node_on_block,
         .on_part = node_on_part,
         .on_up = node_on_peer_up,
         .on_down = node_on_peer_down,
@@ -120,7 +120,7 @@ static int start_clients(struct node *node, struct error *error)
     struct clients_owner owner = { .context = node,
                                    .on_request = node_on_request,
                                    .value_size = node_value_size,
-                                   .add_subscriber_counts = node_add_audience,
+                                   .add_subscriber_counts = node_count_subscribers,
                                    .on_unblock = node_on_unblock,
                                    .on_note = on_client_note,
                                    .steps = node->steps };
@@ -281,9 +281,9 @@ struct node *node_new(struct os *os, const struct config *config, uint32_t id,
     if (config->reads == CONFIG_READS_LEASE)
         /* so that a leader that was suspended notices that its lease has ended */
         os_count_suspension(os);
-    node_waiting_init(&node->waiting);
-    node_waits_init(&node->waits);
-    node_wanted_init(&node->wanted);
+    node_pending_init(&node->pending);
+    node_blocking_init(&node->blocking);
+    node_leader_queue_init(&node->leader_queue);
     node->signal_source.fd = node->disk_source.fd = -1;
     node->now_ns = node->started_ns = os_now_ns(os);
 
@@ -329,16 +329,16 @@ void node_free(struct node *node)
     node_long_script_release(node);
     kv_free(node->kv);
     kv_free(node->old_kv);
-    node_waiting_release(&node->waiting);
-    node_waits_release(node);
-    node_forget_wanted(node);
-    awaited_release(&node->awaited);
+    node_pending_release(&node->pending);
+    node_blocking_release(node);
+    node_leader_queue_clear(node);
+    blocked_keys_release(&node->blocked_keys);
     node_reads_release(node);
     node_forward_release(node);
     node_deposed_release(node);
     node_drop_large(node);
     node_scripts_release(node);
-    node_audience_release(&node->audience);
+    node_numsub_release(&node->numsub);
     free(node->raft.runs);
     free(node);
 }

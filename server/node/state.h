@@ -102,7 +102,7 @@ struct node {
 
     struct log_clock clock;
     uint64_t entry_ms; /* the log clock of the entry that is being proposed; 0: the present */
-    struct node_waiting waiting;
+    struct node_pending pending;
     struct node_large large;
     struct node_scripts scripts;
     struct node_long_script long_script;
@@ -114,14 +114,14 @@ struct node {
     struct node_forward forward;
     struct node_deposed deposed;
     struct node_reads reads;
-    struct node_audience audience;
-    struct awaited_keys awaited;
-    struct node_waits waits;
-    struct node_wanted wanted;
+    struct node_numsub numsub;
+    struct blocked_keys blocked_keys;
+    struct node_blocking blocking;
+    struct node_leader_queue leader_queue;
     struct node_users users;
     struct node_ready ready;
-    struct node_stream streams[NODE_STREAMS_MAX];
-    int stream_count; /* how many of `streams` are open */
+    struct node_channel channels[NODE_CHANNELS_MAX];
+    int channel_count; /* how many of `streams` are open */
 
     struct node_terms terms;
     struct peer_entry settled; /* see node/members/history.c; all zero: not known yet */

@@ -82,7 +82,7 @@ struct survivor *survivor_open(struct os *os, const char *folder,
     if (survivor == NULL || node == NULL)
         abort();
     node->os = node->store_source.os = os;
-    node_waiting_init(&node->waiting);
+    node_pending_init(&node->pending);
     survivor->node = node;
     survivor->folder = folder;
     node->storage =

@@ -27,7 +27,7 @@ static void begin_stop(struct node *node, int number)
     logger_write(&node->logger, LOGGER_INFO, "asked to stop", "signal=%d", number);
     node_service_stop(node);
     clients_stop(node->clients);
-    node_end_waits(node);
+    node_unblock_all(node);
     enter_phase(node, NODE_DRAINING, NODE_DRAIN_MS);
 }
 
@@ -59,7 +59,7 @@ static void hand_over(struct node *node)
 {
     struct raft_event event = { .type = RAFT_TRANSFER, .peer = RAFT_NODE_NONE };
 
-    node_stop_waits(node);
+    node_fail_blocked(node);
     node_deposed_stop(node);
     node_forward_stop(node);
     node_keep_time(node);
@@ -76,7 +76,7 @@ static void stop_in_order(struct node *node)
     bool late = node->now_ns >= node->phase_deadline_ns;
 
     if (node->phase == NODE_DRAINING &&
-        (late || (clients_drained(node->clients) && node->waits.count == 0)))
+        (late || (clients_drained(node->clients) && node->blocking.count == 0)))
         hand_over(node);
     if (node->phase == NODE_HANDING &&
         (late || node->raft.role != RAFT_LEADER || node->raft.transfer_to == RAFT_NODE_NONE))
@@ -105,8 +105,8 @@ static uint64_t next_deadline(const struct node *node)
     sooner(&deadline, node_forward_deadline_ns(node));
     sooner(&deadline, node_deposed_deadline_ns(node));
     sooner(&deadline, node_reads_deadline_ns(node));
-    sooner(&deadline, node_waits_deadline_ns(node));
-    sooner(&deadline, node_wanted_deadline_ns(node));
+    sooner(&deadline, node_blocking_deadline_ns(node));
+    sooner(&deadline, node_leader_queue_deadline_ns(node));
     sooner(&deadline, node_group_deadline_ns(node));
     sooner(&deadline, node_admin_deadline_ns(node));
     sooner(&deadline, node_service_deadline_ns(node));
@@ -173,7 +173,7 @@ static bool apply_committed(struct node *node)
     bool has_applied_much = node_apply(node);
     node_refresh_users(node);
 
-    node_answer_local_reads(node);
+    node_serve_follower_reads(node);
     return has_applied_much;
 }
 
@@ -182,12 +182,13 @@ static bool apply_committed(struct node *node)
  * turn, or others would always come first. */
 static void read_clients(struct node *node, bool has_applied_much)
 {
-    bool may_wait = !node->leaves_clients && !node->scripts.some_wait && node->large.shared == NULL;
+    bool may_wait =
+        !node->leaves_clients && !node->scripts.some_are_held && node->large.shared == NULL;
 
     node_level_turn(node);
     node_scripts_turn(node);
     node_retry_held_writes(node);
-    node_retry_streams(node);
+    node_retry_channels(node);
     node_resume(node);
     node->leaves_clients = has_applied_much && may_wait;
     if (!node->leaves_clients)
@@ -198,18 +199,18 @@ static void read_clients(struct node *node, bool has_applied_much)
 /* 6 */
 static void propose(struct node *node)
 {
-    node_waits_turn(node);
-    node_wanted_turn(node);
+    node_blocking_turn(node);
+    node_leader_queue_turn(node);
     if (node_group_is_due(node))
         node_propose_batch(node);
-    node_answer_ends(node);
+    node_report_last_entries(node);
     node_end_scripts(node);
     node_watch_large(node);
     node_search_turn(node);
     node_address_turn(node);
     node_members_turn(node);
     node_open_round(node);
-    node_ask_for_index(node);
+    node_request_read_index(node);
     node_deposed_turn(node);
     node_forward_turn(node);
     node_expire(node);
@@ -230,7 +231,7 @@ static void watch(struct node *node)
     node_watch_disk(node);
     peers_flush(node->peers); /* a flush that returned at once may have released messages */
     node_watch_commits(node);
-    node_watch_ended(node);
+    node_watch_expired_reads(node);
     node_watch_ports(node);
     node_watch_start(node);
     node_watch_encryption(node);

@@ -146,11 +146,11 @@ static const struct field report_fields[] = {
     { ZEROS, 115, 0, 5 },
 };
 static const struct field stream_fields[] = {
-    { U32, 20, offsetof(struct peer_stream, size), 0 },
-    { U64, 32, offsetof(struct peer_stream, number), 0 },
-    { U64, 40, offsetof(struct peer_stream, position), 0 },
-    { U64, 48, offsetof(struct peer_stream, taken), 0 },
-    { BOOL, 56, offsetof(struct peer_stream, answers), 0 },
+    { U32, 20, offsetof(struct peer_channel, size), 0 },
+    { U64, 32, offsetof(struct peer_channel, number), 0 },
+    { U64, 40, offsetof(struct peer_channel, position), 0 },
+    { U64, 48, offsetof(struct peer_channel, taken), 0 },
+    { BOOL, 56, offsetof(struct peer_channel, answers), 0 },
     { ZEROS, 57, 0, 7 },
 };
 static const struct field summary_fields[] = {
@@ -173,20 +173,20 @@ static const struct field summary_fields[] = {
     { NAME, 120, offsetof(struct peer_summary, version), PEER_VERSION_MAX },
 };
 static const struct field wait_fields[] = {
-    { U32, 20, offsetof(struct peer_wait, size), 0 },
-    { NUMBER, 32, offsetof(struct peer_wait, term), 0 },
-    { U64, 40, offsetof(struct peer_wait, home), 0 },
-    { U64, 48, offsetof(struct peer_wait, number), 0 },
-    { U64, 56, offsetof(struct peer_wait, waited_ns), 0 },
-    { U16, 64, offsetof(struct peer_wait, kind), 0 },
+    { U32, 20, offsetof(struct peer_block, size), 0 },
+    { NUMBER, 32, offsetof(struct peer_block, term), 0 },
+    { U64, 40, offsetof(struct peer_block, origin), 0 },
+    { U64, 48, offsetof(struct peer_block, number), 0 },
+    { U64, 56, offsetof(struct peer_block, waited_ns), 0 },
+    { U16, 64, offsetof(struct peer_block, kind), 0 },
     { ZEROS, 66, 0, 6 },
 };
 static const struct field audience_fields[] = {
-    { U32, 20, offsetof(struct peer_audience, size), 0 },
-    { U64, 32, offsetof(struct peer_audience, number), 0 },
-    { U32, 40, offsetof(struct peer_audience, count), 0 },
-    { BOOL, 44, offsetof(struct peer_audience, is_answer), 0 },
-    { BOOL, 45, offsetof(struct peer_audience, is_sharded), 0 },
+    { U32, 20, offsetof(struct peer_numsub, size), 0 },
+    { U64, 32, offsetof(struct peer_numsub, number), 0 },
+    { U32, 40, offsetof(struct peer_numsub, count), 0 },
+    { BOOL, 44, offsetof(struct peer_numsub, is_answer), 0 },
+    { BOOL, 45, offsetof(struct peer_numsub, is_sharded), 0 },
     { ZEROS, 46, 0, 2 },
 };
 
@@ -387,25 +387,25 @@ static bool is_report(const struct peer_report *report)
            report->settled.index <= report->last.index && report->settled.term <= report->last.term;
 }
 
-static bool is_stream(const struct peer_stream *stream)
+static bool is_stream(const struct peer_channel *stream)
 {
-    return stream->size <= PEER_STREAM_BYTES_MAX &&
+    return stream->size <= PEER_CHANNEL_BYTES_MAX &&
            (stream->taken == 0 || !stream->answers || stream->size == 0);
 }
 
 /* The names of a question are its receiver's to check. */
-static bool is_audience(const struct peer_audience *audience)
+static bool is_audience(const struct peer_numsub *audience)
 {
     uint64_t numbers = sizeof(uint32_t) * (uint64_t)audience->count;
 
-    return audience->count > 0 && audience->size <= PEER_AUDIENCE_BYTES_MAX &&
+    return audience->count > 0 && audience->size <= PEER_NUMSUB_BYTES_MAX &&
            (audience->is_answer ? audience->size == numbers : audience->size >= numbers);
 }
 
-static bool is_wait(const struct peer_wait *wait)
+static bool is_wait(const struct peer_block *wait)
 {
-    return wait->kind < PEER_WAIT_KIND_END && wait->size <= PEER_WAIT_BYTES_MAX &&
-           (wait->size > 0) == (wait->kind >= PEER_WAIT_PART);
+    return wait->kind < PEER_BLOCK_KIND_END && wait->size <= PEER_BLOCK_BYTES_MAX &&
+           (wait->size > 0) == (wait->kind >= PEER_BLOCK_PART);
 }
 
 /* -- Parts whose size varies ------------------------------------------------------------------- */

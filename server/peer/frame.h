@@ -112,7 +112,7 @@
  *     115    5     0
  *     120
  *
- *     32           stream (17; stream.h)
+ *     32           stream (17; channel.h)
  *     32     8     number, and the boot numbers of both nodes added (mod 2^64)
  *     40     8     position; in the last frame of answers: see receiver.h, else 0
  *     48     8     answers: 0, in the last frame the number of requests processed; requests: the
@@ -133,7 +133,7 @@
  *     120    16    version, padded with 0; the last byte is 0
  *     136
  *
- *     32           audience (19; audience.h)
+ *     32           audience (19; numsub.h)
  *     32     8     number of the question
  *     40     4     count of channels, not 0
  *     44     1     answer
@@ -142,7 +142,7 @@
  *     48     …     question: up to 65536 bytes, for each channel the size of its name, 4 bytes,
  *                  and the name; answer: for each channel its subscribers, 4 bytes
  *
- *     32           wait (20; wait.h)
+ *     32           wait (20; block.h)
  *     32     8     term
  *     40     8     home: identity of the process whose client waits
  *     48     8     number
@@ -191,14 +191,14 @@
 #include "raft/raft.h"
 #include "server/entry.h"
 #include "server/peer/address.h"
-#include "server/peer/audience.h"
+#include "server/peer/block.h"
+#include "server/peer/channel.h"
+#include "server/peer/numsub.h"
 #include "server/peer/piece.h"
 #include "server/peer/reason.h"
 #include "server/peer/report.h"
 #include "server/peer/snapshot.h"
-#include "server/peer/stream.h"
 #include "server/peer/summary.h"
-#include "server/peer/wait.h"
 
 #define FRAME_MAGIC 0x666b7289u /* as a number: 89 'r' 'k' 'f' */
 #define FRAME_VERSION 1
@@ -318,10 +318,10 @@ struct frame {
         struct peer_address address;
         struct peer_piece piece;
         struct peer_report report;
-        struct peer_stream stream;
+        struct peer_channel stream;
         struct peer_summary summary;
-        struct peer_audience audience;
-        struct peer_wait wait;
+        struct peer_numsub audience;
+        struct peer_block wait;
     };
 };
 

@@ -115,12 +115,12 @@ static uint64_t numbers_from(const struct peers *peers, const struct peer *peer)
 static bool up_on_stream(struct peers *peers, struct link *link, const struct frame *frame)
 {
     const struct peers_owner *owner = &peers->owner;
-    struct peer_stream stream = frame->stream;
+    struct peer_channel stream = frame->stream;
 
     stream.number -= numbers_from(peers, link->peer);
-    bool is_ours = stream.number > 0 && stream.number <= PEER_STREAM_NUMBER_MAX;
-    if (is_ours && owner->on_stream != NULL) /* else it is from or for another process */
-        owner->on_stream(owner->context, frame->from, &stream);
+    bool is_ours = stream.number > 0 && stream.number <= PEER_CHANNEL_NUMBER_MAX;
+    if (is_ours && owner->on_channel != NULL) /* else it is from or for another process */
+        owner->on_channel(owner->context, frame->from, &stream);
     return true;
 }
 
@@ -129,8 +129,8 @@ static bool up_on_wait(struct peers *peers, struct link *link, const struct fram
     const struct peers_owner *owner = &peers->owner;
 
     (void)link;
-    if (owner->on_wait != NULL)
-        owner->on_wait(owner->context, frame->from, &frame->wait);
+    if (owner->on_block != NULL)
+        owner->on_block(owner->context, frame->from, &frame->wait);
     return true;
 }
 
@@ -346,7 +346,7 @@ void peers_send_summary(struct peers *peers, uint32_t id, const struct peer_summ
     queue_to(peers, id, FRAME_SUMMARY, summary);
 }
 
-void peers_send_audience(struct peers *peers, uint32_t id, const struct peer_audience *audience)
+void peers_send_numsub(struct peers *peers, uint32_t id, const struct peer_numsub *audience)
 {
     if (peers_is_up(peers, id))
         bulk_queue(peers, peers_find(peers, id), FRAME_AUDIENCE, audience, audience->bytes,
@@ -359,29 +359,29 @@ void peers_send_snapshot_reply(struct peers *peers, uint32_t id,
     queue_to(peers, id, FRAME_SNAPSHOT_REPLY, reply);
 }
 
-size_t peers_stream_room(const struct peers *peers, uint32_t id)
+size_t peers_channel_room(const struct peers *peers, uint32_t id)
 {
     return peers_is_up(peers, id) ? peers_entries_room(peers, id, STREAM_PIECE_MIN) : 0;
 }
 
-void peers_send_stream(struct peers *peers, uint32_t id, const struct peer_stream *stream)
+void peers_send_channel(struct peers *peers, uint32_t id, const struct peer_channel *stream)
 {
     if (!peers_is_up(peers, id))
         return;
     struct peer *peer = peers_find(peers, id);
-    struct peer_stream sent = *stream;
+    struct peer_channel sent = *stream;
 
     sent.number += numbers_from(peers, peer);
     bulk_queue(peers, peer, FRAME_STREAM, &sent, stream->bytes, stream->size);
 }
 
-void peers_send_wait(struct peers *peers, uint32_t id, const struct peer_wait *wait)
+void peers_send_block(struct peers *peers, uint32_t id, const struct peer_block *wait)
 {
     if (peers_is_up(peers, id))
         bulk_queue(peers, peers_find(peers, id), FRAME_WAIT, wait, wait->bytes, wait->size);
 }
 
-uint64_t peers_stream_identity(struct peers *peers, uint32_t id, uint64_t number)
+uint64_t peers_channel_identity(struct peers *peers, uint32_t id, uint64_t number)
 {
     const struct peer *peer = peers_find(peers, id);
 

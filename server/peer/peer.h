@@ -22,14 +22,14 @@
 #include "server/entry.h"
 #include "server/listener.h"
 #include "server/peer/address.h"
-#include "server/peer/audience.h"
+#include "server/peer/block.h"
+#include "server/peer/channel.h"
+#include "server/peer/numsub.h"
 #include "server/peer/piece.h"
 #include "server/peer/reason.h"
 #include "server/peer/report.h"
 #include "server/peer/snapshot.h"
-#include "server/peer/stream.h"
 #include "server/peer/summary.h"
-#include "server/peer/wait.h"
 #include "server/reactor.h"
 #include "server/tls/tls.h"
 
@@ -117,11 +117,11 @@ struct peers_owner {
     /* A summary of the node's state. NULL: ignored. */
     void (*on_summary)(void *context, uint32_t from, const struct peer_summary *summary);
     /* A question about subscribers, or an answer. NULL: ignored. */
-    void (*on_audience)(void *context, uint32_t from, const struct peer_audience *audience);
+    void (*on_audience)(void *context, uint32_t from, const struct peer_numsub *audience);
     /* A piece of a stream. NULL: ignored. */
-    void (*on_stream)(void *context, uint32_t from, const struct peer_stream *stream);
+    void (*on_channel)(void *context, uint32_t from, const struct peer_channel *stream);
     /* About a client that waits. NULL: ignored. */
-    void (*on_wait)(void *context, uint32_t from, const struct peer_wait *wait);
+    void (*on_block)(void *context, uint32_t from, const struct peer_block *wait);
     /* `incarnation` is that of its data directory: a different one means that the directory was
      * replaced. */
     void (*on_up)(void *context, uint32_t id, uint64_t incarnation, uint64_t boot);
@@ -164,15 +164,15 @@ void peers_recheck_links(struct peers *peers);
 void peers_reconnect(struct peers *peers, uint32_t id);
 
 /* How many bytes of a stream may go to node `id` now without delaying heartbeats. 0: none now. */
-size_t peers_stream_room(const struct peers *peers, uint32_t id);
+size_t peers_channel_room(const struct peers *peers, uint32_t id);
 /* Queues a piece; its bytes are copied. It must fit in that room, except for the last frame, which
  * always fits. */
-void peers_send_stream(struct peers *peers, uint32_t id, const struct peer_stream *stream);
+void peers_send_channel(struct peers *peers, uint32_t id, const struct peer_channel *stream);
 /* Queues a message about a client that waits; its bytes are copied. It must fit in that room, too. */
-void peers_send_wait(struct peers *peers, uint32_t id, const struct peer_wait *wait);
+void peers_send_block(struct peers *peers, uint32_t id, const struct peer_block *wait);
 /* The number on the wire of a stream to or from node `id`, which may be this node: the same for both
  * processes, and never used again in that direction. */
-uint64_t peers_stream_identity(struct peers *peers, uint32_t id, uint64_t number);
+uint64_t peers_channel_identity(struct peers *peers, uint32_t id, uint64_t number);
 /* Whether a node to link with ran the previous release when it was linked last. */
 bool peers_have_older(const struct peers *peers);
 /* Whether a member has not been linked since this process began. */
@@ -249,7 +249,7 @@ void peers_send_report(struct peers *peers, uint32_t id, const struct peer_repor
 void peers_send_summary(struct peers *peers, uint32_t id, const struct peer_summary *summary);
 
 /* Sends a question about subscribers, or an answer; the bytes are copied. Dropped silently while the link is down. */
-void peers_send_audience(struct peers *peers, uint32_t id, const struct peer_audience *audience);
+void peers_send_numsub(struct peers *peers, uint32_t id, const struct peer_numsub *audience);
 
 /* -- Large entries (piece.h) ------------------------------------------------------------------- */
 

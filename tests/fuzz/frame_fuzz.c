@@ -199,7 +199,7 @@ static void mend_cluster(uint8_t *cluster)
 /* As many channels as the load has numbers. */
 static void mend_audience(uint8_t *bytes, size_t size)
 {
-    size_t load = (size - FRAME_AUDIENCE_SIZE) % PEER_AUDIENCE_BYTES_MAX & ~(size_t)3;
+    size_t load = (size - FRAME_AUDIENCE_SIZE) % PEER_NUMSUB_BYTES_MAX & ~(size_t)3;
 
     store_u32(bytes + 20, (uint32_t)load);
     store_u32(bytes + 40, (uint32_t)load / 4);
@@ -281,7 +281,7 @@ static void mend_report(uint8_t *bytes)
 /* The last frame of answers, or any other. */
 static void mend_stream(uint8_t *bytes, size_t size)
 {
-    uint32_t load = (uint32_t)((size - FRAME_STREAM_SIZE) % (PEER_STREAM_BYTES_MAX + 1));
+    uint32_t load = (uint32_t)((size - FRAME_STREAM_SIZE) % (PEER_CHANNEL_BYTES_MAX + 1));
 
     bytes[56] &= 1;
     memset(bytes + 57, 0, 7);
@@ -292,11 +292,12 @@ static void mend_stream(uint8_t *bytes, size_t size)
 
 static void mend_wait(uint8_t *bytes, size_t size)
 {
-    uint32_t load = (uint32_t)((size - FRAME_WAIT_SIZE) % (PEER_WAIT_BYTES_MAX + 1));
+    uint32_t load = (uint32_t)((size - FRAME_WAIT_SIZE) % (PEER_BLOCK_BYTES_MAX + 1));
 
     bytes[39] &= 0x7f;
     store_u32(bytes + 20, load);
-    bytes[64] = (uint8_t)(load > 0 ? PEER_WAIT_PART + (bytes[64] & 1) : bytes[64] % PEER_WAIT_PART);
+    bytes[64] =
+        (uint8_t)(load > 0 ? PEER_BLOCK_PART + (bytes[64] & 1) : bytes[64] % PEER_BLOCK_PART);
     memset(bytes + 65, 0, 7);
 }
 

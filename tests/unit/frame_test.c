@@ -392,7 +392,7 @@ static void make_summary(struct sample *sample)
 }
 
 /* Two channels of 3 and 0 bytes; or how many have subscribed to them. */
-static void make_audience(struct sample *sample, const struct peer_audience *audience)
+static void make_audience(struct sample *sample, const struct peer_numsub *audience)
 {
     size_t body = frame_encode(FRAME_AUDIENCE, sample->bytes, 3, 1, audience);
     memcpy(sample->bytes + body, "\3\0\0\0abc\0\0\0\0", audience->size);
@@ -401,24 +401,24 @@ static void make_audience(struct sample *sample, const struct peer_audience *aud
 
 static void make_audience_question(struct sample *sample)
 {
-    make_audience(sample, &(struct peer_audience){
+    make_audience(sample, &(struct peer_numsub){
                               .number = UINT64_MAX, .is_sharded = true, .count = 2, .size = 11 });
 }
 
 static void make_audience_answer(struct sample *sample)
 {
     make_audience(sample,
-                  &(struct peer_audience){ .number = 7, .is_answer = true, .count = 2, .size = 8 });
+                  &(struct peer_numsub){ .number = 7, .is_answer = true, .count = 2, .size = 8 });
 }
 
 static void make_wait(struct sample *sample)
 {
-    const struct peer_wait wait = {
+    const struct peer_block wait = {
         .term = 7,
-        .home = UINT64_MAX,
+        .origin = UINT64_MAX,
         .number = 9,
         .waited_ns = 10,
-        .kind = PEER_WAIT,
+        .kind = PEER_BLOCK,
         .size = 5,
         .bytes = (const uint8_t *)"a call",
     };
@@ -429,7 +429,9 @@ static void make_wait(struct sample *sample)
 
 static void make_wait_ended(struct sample *sample)
 {
-    const struct peer_wait wait = { .term = 7, .home = 8, .number = 9, .kind = PEER_WAIT_ENDED };
+    const struct peer_block wait = {
+        .term = 7, .origin = 8, .number = 9, .kind = PEER_BLOCK_ENDED
+    };
     sample->size = frame_encode(FRAME_WAIT, sample->bytes, 3, 1, &wait);
 }
 
@@ -439,7 +441,7 @@ static void make_report_of_nothing(struct sample *sample)
     sample->size = frame_encode(FRAME_REPORT, sample->bytes, 3, 1, &report);
 }
 
-static void make_stream(struct sample *sample, const struct peer_stream *stream)
+static void make_stream(struct sample *sample, const struct peer_channel *stream)
 {
     size_t body = frame_encode(FRAME_STREAM, sample->bytes, 1, 3, stream);
     memset(sample->bytes + body, 0x2a, stream->size);
@@ -448,20 +450,20 @@ static void make_stream(struct sample *sample, const struct peer_stream *stream)
 
 static void make_requests(struct sample *sample)
 {
-    make_stream(sample, &(struct peer_stream){ .number = UINT64_MAX, .term = 9, .size = 1 });
+    make_stream(sample, &(struct peer_channel){ .number = UINT64_MAX, .term = 9, .size = 1 });
 }
 
 static void make_answers(struct sample *sample)
 {
-    make_stream(sample, &(struct peer_stream){ .number = 0x1122334455667788u,
-                                               .position = 0xfedcba9876543210u,
-                                               .answers = true,
-                                               .size = PEER_STREAM_BYTES_MAX });
+    make_stream(sample, &(struct peer_channel){ .number = 0x1122334455667788u,
+                                                .position = 0xfedcba9876543210u,
+                                                .answers = true,
+                                                .size = PEER_CHANNEL_BYTES_MAX });
 }
 
 static void make_last_answer(struct sample *sample)
 {
-    make_stream(sample, &(struct peer_stream){ .number = 7, .taken = 300, .answers = true });
+    make_stream(sample, &(struct peer_channel){ .number = 7, .taken = 300, .answers = true });
 }
 
 static const struct {

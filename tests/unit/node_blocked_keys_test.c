@@ -9,32 +9,32 @@
 #define GROUPS 5000u
 #define BUCKET_MAX 16
 
-void node_wanted_changed(struct node *node, struct awaited_key *key)
+void node_leader_queue_changed(struct node *node, struct blocked_key *key)
 {
-    list_append(&node->wanted.changed, &key->in_changed);
+    list_append(&node->leader_queue.changed, &key->in_changed);
 }
 
-void node_wake_readers(struct node *node, struct awaited_key *key)
+void node_wake_readers(struct node *node, struct blocked_key *key)
 {
-    node_wanted_changed(node, key);
+    node_leader_queue_changed(node, key);
 }
 
 static const struct kv_argument stream = { (const uint8_t *)"stream", 6 };
 
-static struct awaited_key *hold_group(struct node *node, uint32_t number)
+static struct blocked_key *hold_group(struct node *node, uint32_t number)
 {
     const struct kv_argument group = { (const uint8_t *)&number, sizeof number };
 
-    return awaited_hold(node, AWAITED_GROUP, 0, &stream, &group);
+    return blocked_key_ref(node, BLOCKED_ON_GROUP, 0, &stream, &group);
 }
 
-static int longest_bucket(const struct awaited_keys *keys)
+static int longest_bucket(const struct blocked_keys *keys)
 {
     int longest = 0;
 
     for (uint32_t i = 0; i < keys->capacity; i++) {
         int length = 0;
-        for (const struct awaited_key *key = keys->buckets[i]; key != NULL; key = key->next)
+        for (const struct blocked_key *key = keys->buckets[i]; key != NULL; key = key->next)
             length++;
         longest = length > longest ? length : longest;
     }
@@ -44,22 +44,22 @@ static int longest_bucket(const struct awaited_keys *keys)
 START_TEST(many_groups_of_a_stream_cost_no_more_each)
 {
     struct node *node = calloc(1, sizeof *node);
-    const struct list_link *changed = &node->wanted.changed;
+    const struct list_link *changed = &node->leader_queue.changed;
 
-    list_init(&node->wanted.changed);
+    list_init(&node->leader_queue.changed);
     for (uint32_t i = 0; i < GROUPS; i++)
         (void)hold_group(node, i);
-    ck_assert_int_le(longest_bucket(&node->awaited), BUCKET_MAX);
+    ck_assert_int_le(longest_bucket(&node->blocked_keys), BUCKET_MAX);
     node_key_changed(node, 0, &stream);
     ck_assert_msg(changed->next != changed && changed->next->next == changed, "one entry is told");
     for (uint32_t i = 0; i < GROUPS; i++) {
-        struct awaited_key *key = hold_group(node, i);
+        struct blocked_key *key = hold_group(node, i);
         ck_assert_uint_eq(key->holders, 2);
-        awaited_let_go(node, key);
-        awaited_let_go(node, key);
+        blocked_key_unref(node, key);
+        blocked_key_unref(node, key);
     }
-    ck_assert(!node_awaits_keys(node) && list_is_empty(changed));
-    awaited_release(&node->awaited);
+    ck_assert(!node_has_blocked_keys(node) && list_is_empty(changed));
+    blocked_keys_release(&node->blocked_keys);
     free(node);
 }
 END_TEST

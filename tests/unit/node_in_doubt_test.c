@@ -15,7 +15,7 @@
 #define IDENTITY 77
 
 static struct node *node;
-static struct node_lane *lane;
+static struct forward_queue *queue;
 
 static void begin_node(void)
 {
@@ -35,10 +35,10 @@ static void end_node(void)
     free(node);
 }
 
-static void open_lane(int number)
+static void open_queue(int number)
 {
-    lane = &node->forward.lanes[number];
-    *lane = (struct node_lane){ .is_open = true, .term = TERM, .identity = IDENTITY };
+    queue = &node->forward.queues[number];
+    *queue = (struct forward_queue){ .is_open = true, .term = TERM, .identity = IDENTITY };
 }
 
 static struct kv_op call_of(enum kv_opcode opcode, const char *key, uint32_t value_size)
@@ -77,7 +77,7 @@ static bool commit(uint64_t number, const struct kv_op *op)
 
 static enum node_outcome outcome_of(uint64_t number)
 {
-    return node_lane_at(lane, number)->outcome;
+    return forward_queue_at(queue, number)->outcome;
 }
 
 /* As a leader of release 0.2.0 logs it for a script that has written nothing. */
@@ -94,7 +94,7 @@ START_TEST(an_entry_that_only_moves_the_clock_is_no_answer)
     };
 
     kv_op_encode_argument(&nothing, bytes);
-    open_lane(_i == 0 ? LANE_SCRIPTS : LANE_REQUESTS);
+    open_queue(_i == 0 ? QUEUE_SCRIPTS : QUEUE_REQUESTS);
     forward(_i == 0 ? REQUEST_SCRIPT : REQUEST_OP, &read);
     ck_assert(!commit(0, &program));
     ck_assert_int_eq(outcome_of(0), FORWARDED_OPEN);
@@ -107,41 +107,41 @@ START_TEST(a_read_from_before_a_snapshot_is_not_answered_after_it)
     const struct kv_op read = call_of(KV_OP_GET, "key", 0);
     const struct kv_op write = call_of(KV_OP_SET, "key", 1);
 
-    open_lane(LANE_REQUESTS);
+    open_queue(QUEUE_REQUESTS);
     forward(REQUEST_OP, &read);
     forward(REQUEST_OP, &write);
     if (_i == 0) {
         ck_assert(commit(1, &write));
     } else {
         kv_op_apply(node->kv, &write, NULL);
-        node_miss_entries(node);
+        node_forward_on_snapshot(node);
     }
     forward(REQUEST_OP, &read);
     forward(REQUEST_OP, &write);
     ck_assert(commit(3, &write));
-    ck_assert_int_eq(outcome_of(0), _i == 0 ? FORWARDED_ANSWERED : FORWARDED_REFUSED);
-    ck_assert_int_eq(outcome_of(1), _i == 0 ? FORWARDED_ANSWERED : FORWARDED_MISSED);
-    ck_assert_int_eq(outcome_of(2), FORWARDED_ANSWERED);
-    ck_assert_int_eq(outcome_of(3), FORWARDED_ANSWERED);
+    ck_assert_int_eq(outcome_of(0), _i == 0 ? FORWARDED_REPLIED : FORWARDED_REFUSED);
+    ck_assert_int_eq(outcome_of(1), _i == 0 ? FORWARDED_REPLIED : FORWARDED_IN_SNAPSHOT);
+    ck_assert_int_eq(outcome_of(2), FORWARDED_REPLIED);
+    ck_assert_int_eq(outcome_of(3), FORWARDED_REPLIED);
 }
 END_TEST
 
 START_TEST(long_answers_do_not_cost_a_plain_write_its_own)
 {
-    const uint32_t count = 8, size = LANE_KEPT_BYTES_MAX / count - FORWARD_CODEC_ELEMENT_SIZE;
+    const uint32_t count = 8, size = QUEUE_KEPT_BYTES_MAX / count - FORWARD_CODEC_ELEMENT_SIZE;
     const struct kv_op fill = call_of(KV_OP_SET, "long", size);
     const struct kv_op read = call_of(KV_OP_GET, "long", 0);
     const struct kv_op write = call_of(KV_OP_SET, "key", 1);
 
     kv_op_apply(node->kv, &fill, NULL);
-    open_lane(LANE_REQUESTS);
+    open_queue(QUEUE_REQUESTS);
     for (uint32_t i = 0; i <= count; i++)
         forward(REQUEST_OP, &read);
     forward(REQUEST_OP, &write);
     ck_assert(commit(count + 1, &write));
-    ck_assert_int_eq(outcome_of(count - 1), FORWARDED_ANSWERED);
+    ck_assert_int_eq(outcome_of(count - 1), FORWARDED_REPLIED);
     ck_assert_int_eq(outcome_of(count), FORWARDED_REFUSED);
-    ck_assert_int_eq(outcome_of(count + 1), FORWARDED_ANSWERED);
+    ck_assert_int_eq(outcome_of(count + 1), FORWARDED_REPLIED);
 }
 END_TEST
 

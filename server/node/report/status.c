@@ -282,9 +282,9 @@ static void put_clients(const struct node_fact_writer *to, const struct node *no
     put_number(to, "clients_accepted", stats.accepted);
     put_number(to, "clients_refused", stats.refused);
     put_number(to, "clients_memory_bytes", stats.memory_bytes);
-    put_number(to, "clients_waiting", node->waits.count);
+    put_number(to, "clients_waiting", node->blocking.count);
     put_number(to, "requests", stats.requests);
-    put_number(to, "requests_waiting", node->waiting.count);
+    put_number(to, "requests_waiting", node->pending.count);
     put_number(to, "requests_malformed", stats.malformed);
     put_number(to, "wrong_passwords", stats.wrong_passwords);
     put_number(to, "password_reads_failed", stats.password_reads_failed);

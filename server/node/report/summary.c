@@ -9,7 +9,7 @@
 /* Whether clients of this node wait for what any entry may bring: events, or entries of streams. */
 static bool has_listeners(const struct node *node)
 {
-    return node->awaited.streams > 0 || clients_want_events(node->clients);
+    return node->blocked_keys.streams > 0 || clients_want_events(node->clients);
 }
 
 /* A summary of another node counts for so long. */

@@ -9,15 +9,15 @@
 /* A new leader does not search more for changes of users, and applies all of it first. */
 #define SEARCHED_BYTES_MAX (1u << 20)
 
-const char node_lost_rights[] =
+const char node_acl_changed_error[] =
     "NOPERM the rights of this user have changed while the request was under way";
 
-void node_tell_lost_rights(const struct kv_listener *listener)
+void node_reply_acl_changed(const struct kv_listener *listener)
 {
     listener->tell(listener->context,
                    &(struct kv_reply){ .type = KV_REPLY_ERROR_TEXT,
-                                       .bytes = (const uint8_t *)node_lost_rights,
-                                       .size = sizeof node_lost_rights - 1 });
+                                       .bytes = (const uint8_t *)node_acl_changed_error,
+                                       .size = sizeof node_acl_changed_error - 1 });
 }
 
 void node_refresh_users(struct node *node)
@@ -75,14 +75,14 @@ bool node_awaits_users(const struct node *node)
     return node->applied_index < node->users.until;
 }
 
-bool node_has_rights(const struct node *node, uint64_t mark)
+bool node_acl_is_current(const struct node *node, uint64_t acl_hash)
 {
-    return node_rights(node, mark) != &acl_of_nobody;
+    return node_acl_of(node, acl_hash) != &acl_of_nobody;
 }
 
-const struct acl *node_rights(const struct node *node, uint64_t mark)
+const struct acl *node_acl_of(const struct node *node, uint64_t acl_hash)
 {
     const struct acl *rights;
 
-    return clients_have_acl(node->clients, mark, &rights) ? rights : &acl_of_nobody;
+    return clients_have_acl(node->clients, acl_hash, &rights) ? rights : &acl_of_nobody;
 }

@@ -36,9 +36,9 @@ void node_find_changes_of_users(struct node *node);
 /* Whether the leader must apply more before it knows whether a request is allowed. */
 bool node_awaits_users(const struct node *node);
 /* Whether a user still has the rights with this mark. */
-bool node_has_rights(const struct node *node, uint64_t mark);
+bool node_acl_is_current(const struct node *node, uint64_t acl_hash);
 /* What that user may do now: nothing if it has lost any of them; NULL: everything. */
-const struct acl *node_rights(const struct node *node, uint64_t mark);
-extern const char node_lost_rights[]; /* the refusal, in Redis's words */
+const struct acl *node_acl_of(const struct node *node, uint64_t acl_hash);
+extern const char node_acl_changed_error[]; /* the refusal, in Redis's words */
 struct kv_listener;
-void node_tell_lost_rights(const struct kv_listener *listener);
+void node_reply_acl_changed(const struct kv_listener *listener);

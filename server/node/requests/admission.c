@@ -21,7 +21,7 @@
 #define UNSURE_PARTS 16
 #define NEXT_WRITE_NS \
     50000000u /* a held write is offered again sooner, unless its client has gone */
-#define SCRIPT_ANSWER_BYTES 16384 /* expected size; the real one is known when the script has run */
+#define SCRIPT_REPLY_BYTES 16384 /* expected size; the real one is known when the script has run */
 
 static uint64_t uncommitted_bytes(const struct node *node)
 {
@@ -69,7 +69,7 @@ static const char *why_log_is_full(const struct node *node)
 
 const char *node_why_no_room(const struct node *node, size_t size)
 {
-    size_t batch_size = node->waiting.size + node->scripts.commands.size;
+    size_t batch_size = node->pending.size + node->scripts.commands.size;
 
     if (!storage_room(node->storage, batch_size + size + ENTRY_HEADER_SIZE, false))
         return why_log_is_full(node);
@@ -81,11 +81,11 @@ const char *node_why_no_room(const struct node *node, size_t size)
 /* What writes under way may add to the store: in `grown`, and in `pending`. */
 static struct kv_cost cost_ahead(const struct node *node)
 {
-    const struct node_waiting *waiting = &node->waiting;
+    const struct node_pending *state = &node->pending;
 
     return (struct kv_cost){
-        .grown = node_bytes_ahead(node) + waiting->grown + waiting->grown_before,
-        .pending = (waiting->given + waiting->given_before) * KV_PENDING_BYTES,
+        .grown = node_bytes_ahead(node) + state->grown + state->grown_before,
+        .pending = (state->given + state->given_before) * KV_PENDING_BYTES,
     };
 }
 
@@ -107,7 +107,7 @@ static bool fits_store(const struct node *node, struct kv_cost ahead, const stru
 
 uint64_t node_bytes_ahead(const struct node *node)
 {
-    return uncommitted_bytes(node) + node->waiting.size + node->scripts.commands.size;
+    return uncommitted_bytes(node) + node->pending.size + node->scripts.commands.size;
 }
 
 const char *node_why_no_space(const struct node *node, const struct kv_record *record,
@@ -155,8 +155,8 @@ static struct kv_cost cost_of(const struct node *node, const struct client *clie
 
 /* The older commands (set, cas, delete) cost only their own bytes. A call may also copy, or tell, what
  * others write. */
-static struct kv_cost cost_of_command(const struct node *node, const struct client *client,
-                                      const struct request *request, const struct kv_record *record)
+static struct kv_cost cost_of_record(const struct node *node, const struct client *client,
+                                     const struct request *request, const struct kv_record *record)
 {
     struct kv_cost cost;
 
@@ -165,7 +165,7 @@ static struct kv_cost cost_of_command(const struct node *node, const struct clie
             .grown = record->type == KV_RECORD_DELETE ? 0 : kv_record_size(record),
             .longest = record->value_size,
         };
-    if (node->waiting.collection == 0 && !kv_op_copies(record->op))
+    if (node->pending.collection == 0 && !kv_op_copies(record->op))
         return cost_of(node, client, request);
     const struct kv_in_flight in_flight = node_in_flight(node);
     kv_op_cost(node->kv, record->op, &in_flight, &cost);
@@ -178,12 +178,12 @@ static struct kv_cost cost_of_command(const struct node *node, const struct clie
 bool node_fits_batch(const struct node *node, const struct kv_record *record,
                      const struct kv_cost *cost)
 {
-    const struct node_waiting *waiting = &node->waiting;
+    const struct node_pending *state = &node->pending;
 
-    return waiting->commands == 0 ||
-           (waiting->commands < NODE_ENTRY_COMMANDS_MAX &&
-            waiting->size + kv_record_size(record) <= node->config->limits.batch_bytes &&
-            waiting->work + cost->work <= KV_BATCH_WORK);
+    return state->commands == 0 ||
+           (state->commands < NODE_ENTRY_COMMANDS_MAX &&
+            state->size + kv_record_size(record) <= node->config->limits.batch_bytes &&
+            state->work + cost->work <= KV_BATCH_WORK);
 }
 
 /* Whether a write waits at a limit that passes as entries commit. Redis's clients do not expect an
@@ -251,7 +251,7 @@ static bool waits_for_others(const struct node *node, const struct kv_record *re
                              struct kv_cost *cost)
 {
     const bool is_alone =
-        node->applied_index == node->raft.last_index && node->waiting.commands == 0;
+        node->applied_index == node->raft.last_index && node->pending.commands == 0;
     struct kv_cost exact = *cost;
 
     if (record->type == KV_RECORD_OP)
@@ -273,13 +273,13 @@ enum client_verdict node_admit_write(struct node *node, struct client *client,
         return CLIENT_LATER;
     if (node_awaits_room(node))
         return CLIENT_HELD;
-    struct kv_cost cost = cost_of_command(node, client, request, record);
+    struct kv_cost cost = cost_of_record(node, client, request, record);
     if (!is_large && node_large_is_next(node))
         return node_scripts_hold_batch(node) ? CLIENT_HELD : CLIENT_NEXT_TURN;
     if (!is_large && !node_fits_batch(node, record, &cost))
         return node_scripts_hold_batch(node) ? CLIENT_HELD : CLIENT_FULL;
     if (cost.work > WORK_AHEAD_MAX / NODE_ENTRY_COMMANDS_MAX &&
-        node->waiting.work_before > WORK_AHEAD_MAX)
+        node->pending.work_before > WORK_AHEAD_MAX)
         return CLIENT_HELD;
     const char *full = node_why_full(node, record, &cost, &error);
     if ((full != NULL && !fits_store(node, cost_ahead(node), &cost)) || is_unsure(node, &cost) ||
@@ -305,11 +305,11 @@ enum client_verdict node_admit_write(struct node *node, struct client *client,
             (void)hold_at_limit(node, client); /* it stays the next one */
         return CLIENT_NEXT_TURN;
     }
-    if (is_large && node->waiting.commands > 0)
+    if (is_large && node->pending.commands > 0)
         return node_scripts_hold_batch(node) ? CLIENT_HELD : CLIENT_NEXT_TURN;
     if (node->commits.next_write == client_request_number(client))
         node->commits.next_write_ns = 0;
-    node_wait_for_batch(node, client, request, record, &cost);
+    node_add_write(node, client, request, record, &cost);
     return CLIENT_PENDING;
 }
 
@@ -325,7 +325,7 @@ uint32_t node_value_size(void *context, const struct client *client, struct requ
     if (node->kv == NULL || (node->raft.role != RAFT_LEADER && !node_serves(node, client)))
         return 0;
     if (request->type == REQUEST_SCRIPT)
-        return SCRIPT_ANSWER_BYTES;
+        return SCRIPT_REPLY_BYTES;
     request->cost = cost_of(node, client, request);
     uint64_t size = request->cost.told;
     if (request->cost.work > LONG_READ_WORK && !kv_op_is_write(&request->op)) {

@@ -40,7 +40,7 @@ static bool ask_leader(struct node *node)
 {
     struct node_backup *backup = &node->backup;
 
-    backup->question = node->reads.last;
+    backup->read_index = node->reads.last;
     backup->index = node->applied_index;
     backup->is_confirmed = false;
     backup->is_answered = !node_probe_read(node);
@@ -70,12 +70,12 @@ static void fail(struct node *node, int code, const char *why)
     refuse(node, storage_is_shortage(code) ? REPLY_NO_SPACE : REPLY_REFUSED, why);
 }
 
-static void hear_leader(struct node *node)
+static void poll_read_index(struct node *node)
 {
     struct node_backup *backup = &node->backup;
     uint64_t index;
 
-    if (backup->is_answered || !node_hear_index(node, backup->question, &index))
+    if (backup->is_answered || !node_find_read_index(node, backup->read_index, &index))
         return;
     backup->is_answered = true;
     backup->is_confirmed = index != 0;
@@ -167,7 +167,7 @@ enum client_verdict node_take_backup(struct node *node, struct client *client,
 void node_backup_turn(struct node *node)
 {
     if (node->backup.client != NULL)
-        hear_leader(node);
+        poll_read_index(node);
     if (node->backup.client == NULL)
         return;
     if (node->phase != NODE_RUNNING)

@@ -11,7 +11,7 @@ struct node;
 /* The backup under way. */
 struct node_backup {
     struct client *client; /* waits for the backup; NULL: none is under way */
-    uint64_t question;     /* asks the leader up to which entry writes were acknowledged */
+    uint64_t read_index;   /* asks the leader up to which entry writes were acknowledged */
     bool is_answered;
     bool is_confirmed; /* by a leader; otherwise acknowledged writes may be missing */
     uint64_t index; /* the snapshot must cover this entry; later: the last entry that it covers */

@@ -43,16 +43,16 @@ static enum client_verdict take_read(struct node *node, struct client *client,
                            "majority are full or not responding",
                            &node->counters.unavailable);
 
-    node_wait_for_round(node, client, request);
+    node_add_read(node, client, request);
     return CLIENT_PENDING;
 }
 
 /* Another node asks for an index. If its question already confirms this leader, it is answered at
  * once. */
-static enum client_verdict take_index(struct node *node, struct client *client,
-                                      const struct request *request)
+static enum client_verdict take_read_index(struct node *node, struct client *client,
+                                           const struct request *request)
 {
-    uint32_t from = node_stream_from(client);
+    uint32_t from = node_channel_from(client);
     struct raft_event event = { .type = RAFT_PEER_READS, .reader = { from, request->term } };
 
     if (request->term == 0 || from == node->self->id || client_outstanding(client) > 0 ||
@@ -61,13 +61,13 @@ static enum client_verdict take_index(struct node *node, struct client *client,
     node_step(node, &event, NULL);
     if (node->effects.read_index == 0)
         return take_read(node, client, request);
-    node_tell_index(node, client, node->effects.read_index);
+    node_reply_read_index(node, client, node->effects.read_index);
     client_answer(client, request, NULL);
     return CLIENT_ANSWERED;
 }
 
-static enum client_verdict take_call(struct node *node, struct client *client,
-                                     const struct request *request)
+static enum client_verdict take_op(struct node *node, struct client *client,
+                                   const struct request *request)
 {
     const struct kv_cost no_cost = { 0 };
     struct kv_record record;
@@ -80,7 +80,7 @@ static enum client_verdict take_call(struct node *node, struct client *client,
     if (record.type != KV_RECORD_OP || node_takes_ops(node)) {
         const enum client_verdict verdict = node_admit_write(node, client, request, &record);
         if (verdict == CLIENT_PENDING && record.type == KV_RECORD_OP)
-            node_serve_behind(node, &request->op);
+            node_wake_after(node, &request->op);
         return verdict;
     }
     /* The entry that raises the feature level before the first call needs space too. */
@@ -136,7 +136,7 @@ static enum client_verdict take_blocking(struct node *node, struct client *clien
                                                       : &node->counters.busy);
     if (!kv_op_is_write(op))
         return read_alone(node, client, node_first_xread(node, request));
-    node_begin_wait(node, client, op, request->noreply, node_wait_due_ns(node, request));
+    node_block_client(node, client, op, request->noreply, node_block_due_ns(node, request));
     return CLIENT_ALONE;
 }
 
@@ -195,8 +195,8 @@ static const struct {
                                 const struct request *request);
     bool is_leaders; /* only the leader handles it; other nodes forward it or name the leader */
 } requests[] = {
-    [REQUEST_OP] = { take_call, true },
-    [REQUEST_INDEX] = { take_index, true },
+    [REQUEST_OP] = { take_op, true },
+    [REQUEST_INDEX] = { take_read_index, true },
     [REQUEST_SCRIPT] = { take_script, true },
     [REQUEST_SCRIPTS] = { node_take_scripts, false },
     [REQUEST_WAIT] = { take_blocking, false },
@@ -223,8 +223,8 @@ static bool may_hold(struct client *client, enum node_holder holder)
 
 /* Handles a request on a node that does not lead. Clients that speak RESP do not notice it. In the
  * text protocol, the answer names the leader. */
-static enum client_verdict pass_on(struct node *node, struct client *client,
-                                   const struct request *request)
+static enum client_verdict take_as_follower(struct node *node, struct client *client,
+                                            const struct request *request)
 {
     if (client_is_stream(client))
         return CLIENT_HELD; /* the stream ends soon, and the request goes to the next leader */
@@ -259,15 +259,15 @@ enum client_verdict node_on_request(void *context, struct client *client,
     if (leads && requests[request->type].is_leaders && request->type != REQUEST_INDEX &&
         node_awaits_users(node))
         return CLIENT_HELD;
-    if (leads && node->long_script.ops.count > 0 && node_is_behind_script(request))
-        return node_wait_behind_script(node, client, request);
+    if (leads && node->long_script.requests.count > 0 && node_is_held_by_script(request))
+        return node_hold_for_script(node, client, request);
     if (client_is_stream(client) && request->type != REQUEST_INDEX &&
-        !node_has_rights(node, request->acl_hash))
-        return node_tell_error(client, request, node_lost_rights);
+        !node_acl_is_current(node, request->acl_hash))
+        return node_reply_error(client, request, node_acl_changed_error);
     if (request->type == REQUEST_SCRIPT && !client_is_stream(client)) {
         const char *error = node_resolve_scripts(node, request, &resolved);
         if (error != NULL)
-            return node_tell_error(client, request, error);
+            return node_reply_error(client, request, error);
         request = &resolved;
     }
     if (node_multi_needs_overlay(node, client, request)) {
@@ -277,7 +277,7 @@ enum client_verdict node_on_request(void *context, struct client *client,
     }
     if (requests[request->type].is_leaders) {
         if (!leads)
-            return pass_on(node, client, request);
+            return take_as_follower(node, client, request);
         if (!may_hold(client, request->type == REQUEST_SCRIPT ? HOLDER_SCRIPTS : HOLDER_LOG))
             return CLIENT_LATER; /* it has requests from before this node led */
     }

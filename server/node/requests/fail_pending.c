@@ -6,16 +6,16 @@
 
 #include "server/node/state.h"
 
-struct waiting_ops {
-    struct pending_request *ops;
+struct gathered {
+    struct pending_request *items;
     size_t count;
 };
 
-static void gather(struct waiting_ops *all, struct pending_list *list)
+static void gather(struct gathered *all, struct pending_list *list)
 {
     for (size_t i = 0; i < list->count; i++)
-        if (list->ops[i].client != NULL)
-            all->ops[all->count++] = list->ops[i];
+        if (list->items[i].client != NULL)
+            all->items[all->count++] = list->items[i];
     pending_list_clear(list);
 }
 
@@ -25,25 +25,25 @@ static int by_sequence(const void *left, const void *right)
     return (a->sequence > b->sequence) - (a->sequence < b->sequence);
 }
 
-static void gather_all(struct node *node, struct waiting_ops *all)
+static void gather_all(struct node *node, struct gathered *all)
 {
-    struct node_waiting *waiting = &node->waiting;
+    struct node_pending *state = &node->pending;
 
     for (int i = 0; i < NODE_BATCHES_MAX; i++) {
-        gather(all, &waiting->batches[i].ops);
-        pending_spares_give(&waiting->spares, &waiting->batches[i].ops);
-        gather(all, &waiting->batches[i].after);
+        gather(all, &state->batches[i].requests);
+        pending_spares_give(&state->spares, &state->batches[i].requests);
+        gather(all, &state->batches[i].after);
     }
     for (int i = 0; i < NODE_ROUNDS_MAX; i++) {
-        gather(all, &waiting->rounds[i].ops);
-        pending_spares_give(&waiting->spares, &waiting->rounds[i].ops);
-        waiting->rounds[i].round = waiting->rounds[i].needed = 0;
+        gather(all, &state->rounds[i].requests);
+        pending_spares_give(&state->spares, &state->rounds[i].requests);
+        state->rounds[i].round = state->rounds[i].needed = 0;
     }
-    gather(all, &waiting->ended);
-    gather(all, &waiting->ops);
-    gather(all, &node->scripts.ops);
+    gather(all, &state->expiring);
+    gather(all, &state->requests);
+    gather(all, &node->scripts.requests);
     node_interrupt_script(node);
-    gather(all, &node->long_script.ops);
+    gather(all, &node->long_script.requests);
     buffer_take(&node->scripts.commands, node->scripts.commands.size);
 }
 
@@ -51,42 +51,42 @@ static void gather_all(struct node *node, struct waiting_ops *all)
  * first sorted. Another leader may still commit a write that was proposed, so its outcome is
  * unknown. A read has no outcome. The clients of other nodes learn the outcome from the log
  * (in_doubt.h). */
-void node_fail_waiting(struct node *node, const char *why)
+void node_fail_pending(struct node *node, const char *why)
 {
-    struct node_waiting *waiting = &node->waiting;
+    struct node_pending *state = &node->pending;
     char text[128];
     const struct reply unknown = { .type = REPLY_ERROR, .error = REPLY_TIMEOUT, .text = text };
-    struct waiting_ops all = { 0 };
+    struct gathered all = { 0 };
 
-    all.ops = calloc(waiting->count + 1, sizeof *all.ops);
-    if (all.ops == NULL)
+    all.items = calloc(state->count + 1, sizeof *all.items);
+    if (all.items == NULL)
         abort();
     gather_all(node, &all);
-    assert(all.count + node->reads.count + node->reads.ended.count == waiting->count);
-    node_wanted_dropped(node);
-    waiting->round_first = waiting->round_last;
-    waiting->batch_first = ++waiting->batch_last;
-    waiting->grown_before = waiting->work_before = waiting->given_before = 0;
-    waiting->added_before = waiting->collection = 0;
-    node_clear_batch(waiting);
+    assert(all.count + node->reads.count + node->reads.expiring.count == state->count);
+    node_leader_queue_dropped(node);
+    state->round_first = state->round_last;
+    state->batch_first = ++state->batch_last;
+    state->grown_before = state->work_before = state->given_before = 0;
+    state->added_before = state->collection = 0;
+    node_clear_batch(state);
     if (node->large.is_taken)
         node_drop_large(node);
 
     snprintf(text, sizeof text, "%s: this may or may not take effect", why);
-    qsort(all.ops, all.count, sizeof *all.ops, by_sequence);
+    qsort(all.items, all.count, sizeof *all.items, by_sequence);
     for (size_t i = 0; i < all.count; i++) {
-        if (node_stream_has_log(node, all.ops[i].client)) {
-            all.ops[i].noreply = true;
-            node_complete_pending(node, &all.ops[i], &unknown);
+        if (node_channel_has_log(node, all.items[i].client)) {
+            all.items[i].noreply = true;
+            node_complete_pending(node, &all.items[i], &unknown);
             continue;
         }
-        bool write = all.ops[i].is_write;
-        bool is_question = all.ops[i].type == REQUEST_INDEX; /* it is asked again */
+        bool write = all.items[i].is_write;
+        bool is_read_index = all.items[i].type == REQUEST_INDEX; /* it is asked again */
         node->counters.unknown_outcome += write;
-        if (write || is_question)
-            node_complete_pending(node, &all.ops[i], &unknown);
+        if (write || is_read_index)
+            node_complete_pending(node, &all.items[i], &unknown);
         else
-            node_refuse_read(node, &all.ops[i], why);
+            node_refuse_read(node, &all.items[i], why);
     }
-    free(all.ops);
+    free(all.items);
 }

@@ -5,4 +5,4 @@ struct node;
 
 /* Answers everything that waits here, because this node no longer leads or its entries do not
  * commit: `why` says which. */
-void node_fail_waiting(struct node *node, const char *why);
+void node_fail_pending(struct node *node, const char *why);

@@ -10,25 +10,25 @@ static bool is_of_many(const struct node *node, const struct client *client)
 {
     uint64_t last_write = client_cookie(client);
 
-    return client_is_stream(client) && last_write >= node->waiting.batch_first &&
-           last_write < node->waiting.batch_last;
+    return client_is_stream(client) && last_write >= node->pending.batch_first &&
+           last_write < node->pending.batch_last;
 }
 
-static bool is_under_way(const struct node *node)
+static bool has_batch_in_flight(const struct node *node)
 {
-    return node->waiting.batch_first != node->waiting.batch_last;
+    return node->pending.batch_first != node->pending.batch_last;
 }
 
-static void join(struct node *node, uint32_t writers, uint32_t takers)
+static void join(struct node *node, uint32_t writers, uint32_t pops)
 {
     struct node_group *group = &node->group;
 
-    if (node->waiting.commands == 0) {
+    if (node->pending.commands == 0) {
         group->members = (struct group_members){ 0 };
         group->began_ns = node->now_ns;
     }
     group->members.writers += writers;
-    group->members.takers += takers;
+    group->members.pops += pops;
 }
 
 void node_group_add(struct node *node, const struct client *client, bool is_first)
@@ -44,12 +44,12 @@ void node_group_add(struct node *node, const struct client *client, bool is_firs
 }
 
 /* A client that waits has no other command under way. */
-void node_group_add_taker(struct node *node)
+void node_group_add_pop(struct node *node)
 {
     struct node_group *group = &node->group;
 
     join(node, 0, 1);
-    if (group->members.takers > 1 || is_under_way(node))
+    if (group->members.pops > 1 || has_batch_in_flight(node))
         group->written_ns = group->other_written_ns = node->now_ns;
 }
 
@@ -57,9 +57,9 @@ void node_group_passed(struct node *node, struct group_members members)
 {
     struct node_group *group = &node->group;
 
-    if (node->waiting.commands > 0) {
+    if (node->pending.commands > 0) {
         members.writers += group->members.writers;
-        members.takers += group->members.takers;
+        members.pops += group->members.pops;
     }
     group->expected = members;
     group->passed_ns = node->now_ns;
@@ -70,31 +70,31 @@ static bool has_all(const struct node_group *group)
     const struct group_members *members = &group->members, *expected = &group->expected;
 
     return members->writers >= expected->writers &&
-           (members->writers > 0 || members->takers >= expected->takers);
+           (members->writers > 0 || members->pops >= expected->pops);
 }
 
 /* Whether there is a reason to wait, apart from the time limit. */
 static bool may_hold(const struct node *node)
 {
-    const struct node_waiting *waiting = &node->waiting;
+    const struct node_pending *state = &node->pending;
     const struct node_group *group = &node->group;
 
     bool is_alone = group->other_written_ns == 0 ||
                     group->written_ns - group->other_written_ns > GROUP_COMPANY_NS;
-    bool is_full = waiting->size > node->config->limits.batch_bytes / 2 ||
-                   waiting->work > GROUP_GATHER_NS || waiting->commands >= NODE_ENTRY_COMMANDS_MAX;
-    if (waiting->commands == 0 || is_alone || is_full || node->phase != NODE_RUNNING ||
-        node->scripts.ops.count > 0 || node->large.is_taken)
+    bool is_full = state->size > node->config->limits.batch_bytes / 2 ||
+                   state->work > GROUP_GATHER_NS || state->commands >= NODE_ENTRY_COMMANDS_MAX;
+    if (state->commands == 0 || is_alone || is_full || node->phase != NODE_RUNNING ||
+        node->scripts.requests.count > 0 || node->large.is_taken)
         return false;
-    return is_under_way(node) || !has_all(group);
+    return has_batch_in_flight(node) || !has_all(group);
 }
 
 static uint64_t limit_ns(const struct node *node)
 {
     const struct node_group *group = &node->group;
 
-    if (is_under_way(node))
-        return group->began_ns + GROUP_UNDER_WAY_NS;
+    if (has_batch_in_flight(node))
+        return group->began_ns + GROUP_IN_FLIGHT_NS;
     return (group->passed_ns > group->began_ns ? group->passed_ns : group->began_ns) +
            GROUP_GATHER_NS;
 }

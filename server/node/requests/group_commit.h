@@ -4,7 +4,7 @@
  * send their next writes within about ten microseconds. The first of them would get its own flush,
  * and the others would wait for the next one. So a batch waits in two cases:
  *
- *   - while an earlier batch is under way, at most GROUP_UNDER_WAY_NS: slower disks and networks
+ *   - while an earlier batch is under way, at most GROUP_IN_FLIGHT_NS: slower disks and networks
  *     do better with several batches at a time;
  *   - then until as many connections have written as were answered with the last batch or had
  *     written by then; at most GROUP_GATHER_NS, since they may have nothing more to write.
@@ -23,14 +23,14 @@
 struct client;
 struct node;
 
-#define GROUP_UNDER_WAY_NS 1000000u
+#define GROUP_IN_FLIGHT_NS 1000000u
 #define GROUP_GATHER_NS 500000u
 /* Clients that write within this time of each other are not alone. */
 #define GROUP_COMPANY_NS 10000000u
 
 /* The connections that are answered with a batch. */
 struct group_members {
-    uint32_t writers, takers; /* those with writes in it, and those for whom it takes elements */
+    uint32_t writers, pops; /* those with writes in it, and those for whom it takes elements */
 };
 
 struct node_group {
@@ -46,7 +46,7 @@ struct node_group {
  * batch. */
 void node_group_add(struct node *node, const struct client *client, bool is_first);
 /* Call it when a command joins that takes elements for a client that waits. */
-void node_group_add_taker(struct node *node);
+void node_group_add_pop(struct node *node);
 /* Call it when a batch with these members is answered. */
 void node_group_passed(struct node *node, struct group_members members);
 /* node_group_is_due() says whether to propose the turn's batch now. If not,

@@ -15,29 +15,29 @@ static uint32_t *make_numbers(uint32_t count)
 }
 
 /* Whether an answer to the last question may still come. */
-static bool is_awaited(const struct node *node)
+static bool is_in_flight(const struct node *node)
 {
     for (int i = 0; i < NODE_KNOWN_MAX && node->known[i].is_used; i++)
-        if (node->known[i].is_linked && node->known[i].asked_audience == node->audience.number)
-            return node->now_ns - node_calm_since_ns(node, node->audience.asked_ns) <
-                   AUDIENCE_MS_MAX * NODE_NS_PER_MS;
+        if (node->known[i].is_linked && node->known[i].pending_numsub == node->numsub.number)
+            return node->now_ns - node_calm_since_ns(node, node->numsub.asked_ns) <
+                   NUMSUB_MS_MAX * NODE_NS_PER_MS;
     return false;
 }
 
 static void ask(struct node *node, const struct subscriber_counts *asked)
 {
-    struct node_audience *audience = &node->audience;
+    struct node_numsub *numsub = &node->numsub;
 
-    node_audience_release(audience);
-    *audience = (struct node_audience){
-        .number = audience->number + 1,
+    node_numsub_release(numsub);
+    *numsub = (struct node_numsub){
+        .number = numsub->number + 1,
         .request = asked->request,
         .asked_ns = node->now_ns,
         .count = asked->count,
         .subscribers = make_numbers(asked->count),
     };
-    const struct peer_audience question = {
-        .number = audience->number,
+    const struct peer_numsub request = {
+        .number = numsub->number,
         .is_sharded = asked->is_sharded,
         .count = asked->count,
         .size = asked->size,
@@ -47,74 +47,74 @@ static void ask(struct node *node, const struct subscriber_counts *asked)
         struct node_known *known = &node->known[i];
         if (!known->is_linked)
             continue;
-        known->asked_audience = question.number;
-        peers_send_audience(node->peers, known->id, &question);
+        known->pending_numsub = request.number;
+        peers_send_numsub(node->peers, known->id, &request);
     }
 }
 
-bool node_add_audience(void *context, struct subscriber_counts *asked)
+bool node_count_subscribers(void *context, struct subscriber_counts *asked)
 {
     struct node *node = context;
-    struct node_audience *audience = &node->audience;
-    bool is_ours = audience->request == asked->request;
+    struct node_numsub *numsub = &node->numsub;
+    bool is_ours = numsub->request == asked->request;
 
-    if (!is_ours && is_awaited(node)) /* answers that nobody has taken hold up nobody */
+    if (!is_ours && is_in_flight(node)) /* answers that nobody has taken hold up nobody */
         return false;
     if (!is_ours)
         ask(node, asked);
-    if (is_awaited(node))
+    if (is_in_flight(node))
         return false;
     for (uint32_t i = 0; i < asked->count; i++)
-        asked->subscribers[i] += audience->subscribers[i];
-    audience->request = 0;
+        asked->subscribers[i] += numsub->subscribers[i];
+    numsub->request = 0;
     clients_offer_held(node->clients);
     return true;
 }
 
-static void answer(struct node *node, uint32_t to, const struct peer_audience *question)
+static void send_counts(struct node *node, uint32_t to, const struct peer_numsub *request)
 {
-    struct subscriber_counts audience = {
-        .is_sharded = question->is_sharded,
-        .count = question->count,
-        .size = question->size,
-        .channels = question->bytes,
-        .subscribers = make_numbers(question->count),
+    struct subscriber_counts numsub = {
+        .is_sharded = request->is_sharded,
+        .count = request->count,
+        .size = request->size,
+        .channels = request->bytes,
+        .subscribers = make_numbers(request->count),
     };
-    struct peer_audience reply = *question;
-    uint8_t *bytes = (uint8_t *)make_numbers(question->count);
+    struct peer_numsub reply = *request;
+    uint8_t *bytes = (uint8_t *)make_numbers(request->count);
 
-    clients_add_subscriber_counts(node->clients, &audience);
-    for (uint32_t i = 0; i < audience.count; i++)
-        store_u32(bytes + sizeof(uint32_t) * i, audience.subscribers[i]);
+    clients_add_subscriber_counts(node->clients, &numsub);
+    for (uint32_t i = 0; i < numsub.count; i++)
+        store_u32(bytes + sizeof(uint32_t) * i, numsub.subscribers[i]);
     reply.is_answer = true;
-    reply.size = (uint32_t)sizeof(uint32_t) * question->count;
+    reply.size = (uint32_t)sizeof(uint32_t) * request->count;
     reply.bytes = bytes;
-    peers_send_audience(node->peers, to, &reply);
-    free(audience.subscribers);
+    peers_send_numsub(node->peers, to, &reply);
+    free(numsub.subscribers);
     free(bytes);
 }
 
-void node_on_audience(void *context, uint32_t from, const struct peer_audience *message)
+void node_on_numsub(void *context, uint32_t from, const struct peer_numsub *message)
 {
     struct node *node = context;
-    struct node_audience *audience = &node->audience;
+    struct node_numsub *numsub = &node->numsub;
     struct node_known *known = node_known(node, from);
 
     if (!message->is_answer) {
-        answer(node, from, message);
+        send_counts(node, from, message);
         return;
     }
-    if (message->number != known->asked_audience || message->number != audience->number ||
-        message->count != audience->count)
+    if (message->number != known->pending_numsub || message->number != numsub->number ||
+        message->count != numsub->count)
         return; /* it comes too late */
-    known->asked_audience = 0;
+    known->pending_numsub = 0;
     for (uint32_t i = 0; i < message->count; i++)
-        audience->subscribers[i] += load_u32(message->bytes + sizeof(uint32_t) * i);
+        numsub->subscribers[i] += load_u32(message->bytes + sizeof(uint32_t) * i);
     clients_offer_held(node->clients);
 }
 
-void node_audience_release(struct node_audience *audience)
+void node_numsub_release(struct node_numsub *numsub)
 {
-    free(audience->subscribers);
-    audience->subscribers = NULL;
+    free(numsub->subscribers);
+    numsub->subscribers = NULL;
 }

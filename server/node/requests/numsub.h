@@ -3,16 +3,16 @@
  *
  * The node asks the others that are connected, and the client's request is held until they have
  * answered. One question is under way at a time, so that a node that hangs never has more than one
- * to read. Nodes do not count if they have not answered within AUDIENCE_MS_MAX, or run the previous
+ * to read. Nodes do not count if they have not answered within NUMSUB_MS_MAX, or run the previous
  * release. */
 #pragma once
 
 #include "server/client/client.h"
-#include "server/peer/audience.h"
+#include "server/peer/numsub.h"
 
-#define AUDIENCE_MS_MAX 500
+#define NUMSUB_MS_MAX 500
 
-struct node_audience {
+struct node_numsub {
     uint64_t number;  /* of the last question */
     uint64_t request; /* the client's request that it is for; 0: none is under way */
     uint64_t asked_ns;
@@ -20,7 +20,7 @@ struct node_audience {
     uint32_t *subscribers;
 };
 
-bool node_add_audience(void *context,
-                       struct subscriber_counts *audience); /* struct clients_owner */
-void node_on_audience(void *context, uint32_t from, const struct peer_audience *message);
-void node_audience_release(struct node_audience *audience);
+bool node_count_subscribers(void *context,
+                            struct subscriber_counts *numsub); /* struct clients_owner */
+void node_on_numsub(void *context, uint32_t from, const struct peer_numsub *message);
+void node_numsub_release(struct node_numsub *numsub);

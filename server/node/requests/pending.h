@@ -41,17 +41,17 @@ struct node_batch {
     uint64_t grown;              /* bytes that it may add to the store, besides its commands' own */
     uint64_t work, given, added; /* see struct kv_cost */
     struct group_members members;
-    struct pending_list ops, after;
+    struct pending_list requests, after;
 };
 
 struct node_round {
     uint64_t round;  /* Raft's number; 0: still collecting reads */
     uint64_t needed; /* answer when this index is applied; 0: not released yet */
-    struct pending_list ops;
+    struct pending_list requests;
 };
 
 /* Operations that wait to be answered. */
-struct node_waiting {
+struct node_pending {
     uint64_t sequence; /* of the next operation */
     uint64_t count;    /* operations in all lists below */
 
@@ -65,7 +65,7 @@ struct node_waiting {
     /* Scripts come first in the entry, so what they bring to keys may be copied by commands that were
      * taken before: the weight of that, and the `sources` of those commands. */
     uint64_t overtaking, sources;
-    struct pending_list ops;
+    struct pending_list requests;
     struct pending_spares spares; /* lists of ended batches and rounds, for new ones */
 
     /* A ring of batches by number. Numbers are never reused, so the mark of a connection never
@@ -80,19 +80,20 @@ struct node_waiting {
     struct node_round rounds[NODE_ROUNDS_MAX]; /* a ring; the last round still collects reads */
     uint64_t round_first, round_last;
     uint64_t ticket_last, ticket_confirmed; /* see node_confirm_leader() */
-    struct pending_list ended; /* released reads that wait for a key to expire (expired_keys.h) */
+    struct pending_list
+        expiring; /* released reads that wait for a key to expire (expired_keys.h) */
 };
 
-void node_waiting_init(struct node_waiting *waiting);
-void node_waiting_release(struct node_waiting *waiting);
+void node_pending_init(struct node_pending *state);
+void node_pending_release(struct node_pending *state);
 /* Whether another batch may be proposed. */
 bool node_has_batch_left(const struct node *node);
 /* Whether the reads of this turn get their round in this turn. Otherwise they join the next round
  * that can be opened. The answer does not change while clients are read. */
 bool node_round_can_open(const struct node *node);
 /* Adds the write to the turn's batch. It is answered when that is applied. */
-void node_wait_for_batch(struct node *node, struct client *client, const struct request *request,
-                         const struct kv_record *record, const struct kv_cost *cost);
+void node_add_write(struct node *node, struct client *client, const struct request *request,
+                    const struct kv_record *record, const struct kv_cost *cost);
 /* The same for a command of the leader's own, which nobody waits for. */
 void node_add_own(struct node *node, const struct kv_record *record, const struct kv_cost *cost);
 /* Also used by scripts, which make their own part of the batch. node_make_pending() makes a waiting
@@ -100,12 +101,12 @@ void node_add_own(struct node *node, const struct kv_record *record, const struc
  * counts a script's command of `size` bytes. node_collecting_round() is the round that collects reads. */
 struct pending_request node_make_pending(struct node *node, struct client *client,
                                          const struct request *request);
-void node_reserve_batch(struct node_waiting *waiting, size_t size);
-void node_count_record(struct node_waiting *waiting, size_t size, const struct kv_cost *cost);
+void node_reserve_batch(struct node_pending *state, size_t size);
+void node_count_record(struct node_pending *state, size_t size, const struct kv_cost *cost);
 /* By how much the batch's other commands may grow the store more, if a script of this cost joins those
  * that come before them. */
-uint64_t node_overtaken_bytes(const struct node_waiting *waiting, const struct kv_cost *cost);
-struct node_round *node_collecting_round(struct node_waiting *waiting);
+uint64_t node_overtaken_bytes(const struct node_pending *state, const struct kv_cost *cost);
+struct node_round *node_collecting_round(struct node_pending *state);
 /* Adds a read to a list. */
 void node_push_read(struct node *node, struct pending_list *list, struct client *client,
                     const struct request *request);
@@ -113,17 +114,17 @@ void node_push_read(struct node *node, struct pending_list *list, struct client 
 void node_refuse_read(struct node *node, const struct pending_request *pending, const char *why);
 void node_refuse_reads(struct node *node, struct pending_list *list, const char *why);
 /* Adds the read to the turn's batch or round, so that it sees earlier writes of its connection. */
-void node_wait_for_round(struct node *node, struct client *client, const struct request *request);
+void node_add_read(struct node *node, struct client *client, const struct request *request);
 /* What the writes under way may leave in the store. */
 struct kv_in_flight node_in_flight(const struct node *node);
 /* The same as a guess, without what they bring to other keys; all zero if none is of this client. */
 struct kv_in_flight node_in_flight_of(const struct node *node, const struct client *client);
 /* Lets the request wait until the newest entry of the log is applied. */
-void node_wait_for_entry(struct node *node, struct client *client, const struct request *request);
-void node_reply_to_change(struct node *node, const struct pending_list *ops, uint64_t index);
+void node_await_entry(struct node *node, struct client *client, const struct request *request);
+void node_reply_to_change(struct node *node, const struct pending_list *requests, uint64_t index);
 /* The operations that wait for the entry at `index`, which is applied next. NULL if it is not an
  * entry of this leader. */
-struct pending_list *node_waiting_for(struct node *node, uint64_t index);
+struct pending_list *node_pending_for(struct node *node, uint64_t index);
 /* Ends the oldest batch, after it is applied and its writes are answered. */
 struct pending_list *node_end_batch(struct node *node);
 /* These propose the turn's batch, and open the turn's read round. */
@@ -135,8 +136,8 @@ void node_complete_streamed(struct node *node, const struct pending_request *pen
 void node_complete_pending(struct node *node, const struct pending_request *pending,
                            const struct reply *reply);
 /* Returns the batch `number` if that batch is proposed and not yet applied; otherwise 0. */
-uint64_t node_unapplied_batch(const struct node_waiting *waiting, uint64_t number);
+uint64_t node_unapplied_batch(const struct node_pending *state, uint64_t number);
 /* Discards the records of the turn's batch, and their costs. */
-void node_clear_batch(struct node_waiting *waiting);
+void node_clear_batch(struct node_pending *state);
 /* Whether the turn's batch has to wait for scripts. */
 bool node_scripts_hold_batch(const struct node *node);

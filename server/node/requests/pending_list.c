@@ -5,8 +5,8 @@
 #include <string.h>
 
 /* A list that is larger than this after a burst frees its memory. */
-#define OPS_KEPT 16384
-#define ASKED_BYTES_KEPT (1024 * 1024)
+#define ITEMS_KEPT 16384
+#define BYTES_KEPT (1024 * 1024)
 
 /* The pipelines of the connections limit the memory for waiting operations. Without this memory,
  * the node could not answer every request, so it stops. */
@@ -22,30 +22,30 @@ uint8_t *pending_list_add(struct pending_list *list, const struct pending_reques
 {
     if (list->count == list->capacity) {
         list->capacity = list->capacity == 0 ? 64 : 2 * list->capacity;
-        list->ops = grow(list->ops, list->capacity * sizeof *list->ops);
+        list->items = grow(list->items, list->capacity * sizeof *list->items);
     }
-    struct pending_request *added = &list->ops[list->count++];
+    struct pending_request *added = &list->items[list->count++];
     *added = *pending;
-    if (pending->asked_size == 0)
+    if (pending->size == 0)
         return NULL;
 
-    if (list->asked_capacity - list->asked_bytes < pending->asked_size) {
-        list->asked_capacity = 2 * list->asked_capacity + UINT16_MAX + pending->asked_size;
-        list->asked = grow(list->asked, list->asked_capacity);
+    if (list->bytes_capacity - list->bytes_size < pending->size) {
+        list->bytes_capacity = 2 * list->bytes_capacity + UINT16_MAX + pending->size;
+        list->bytes = grow(list->bytes, list->bytes_capacity);
     }
-    assert(list->asked_bytes <= UINT32_MAX);
-    added->asked_offset = (uint32_t)list->asked_bytes;
-    list->asked_bytes += pending->asked_size;
-    return list->asked + added->asked_offset;
+    assert(list->bytes_size <= UINT32_MAX);
+    added->offset = (uint32_t)list->bytes_size;
+    list->bytes_size += pending->size;
+    return list->bytes + added->offset;
 }
 
 void pending_list_push(struct pending_list *list, const struct pending_request *pending,
-                       const uint8_t *asked)
+                       const uint8_t *bytes)
 {
     uint8_t *room = pending_list_add(list, pending);
 
-    if (pending->asked_size > 0)
-        memcpy(room, asked, pending->asked_size);
+    if (pending->size > 0)
+        memcpy(room, bytes, pending->size);
 }
 
 void pending_list_join(struct pending_list *first, struct pending_list *rest)
@@ -53,32 +53,32 @@ void pending_list_join(struct pending_list *first, struct pending_list *rest)
     const struct pending_list whole_of_rest = *rest;
 
     for (size_t i = 0; i < rest->count; i++)
-        pending_list_push(first, &rest->ops[i], pending_list_asked(rest, &rest->ops[i]));
+        pending_list_push(first, &rest->items[i], pending_list_bytes(rest, &rest->items[i]));
     *rest = *first;
     *first = whole_of_rest;
     pending_list_clear(first);
 }
 
-const uint8_t *pending_list_asked(const struct pending_list *list,
+const uint8_t *pending_list_bytes(const struct pending_list *list,
                                   const struct pending_request *pending)
 {
-    return list->asked + pending->asked_offset;
+    return list->bytes + pending->offset;
 }
 
 void pending_list_clear(struct pending_list *list)
 {
-    if (list->capacity > OPS_KEPT || list->asked_capacity > ASKED_BYTES_KEPT) {
+    if (list->capacity > ITEMS_KEPT || list->bytes_capacity > BYTES_KEPT) {
         pending_list_release(list);
         return;
     }
     list->count = 0;
-    list->asked_bytes = 0;
+    list->bytes_size = 0;
 }
 
 void pending_list_release(struct pending_list *list)
 {
-    free(list->ops);
-    free(list->asked);
+    free(list->items);
+    free(list->bytes);
     *list = (struct pending_list){ 0 };
 }
 

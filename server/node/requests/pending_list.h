@@ -13,30 +13,30 @@ struct pending_request {
     uint64_t asked_ns; /* when the request arrived */
     uint64_t after; /* reads: the number of the batch with the connection's last write; 0: none */
     struct client *client; /* NULL: moved to another list; or a write of the leader's own */
-    uint32_t asked_offset; /* reads: offset of the call in the list's `asked` */
-    uint32_t asked_size;
+    uint32_t offset;       /* reads: offset of the call in the list's `asked` */
+    uint32_t size;
     uint32_t type : 8; /* enum request_type */
     uint32_t kind : 8; /* node_kind_of() */
     uint32_t noreply : 1;
     uint32_t is_for_this_node : 1;
     uint32_t is_write : 1; /* answered when its command is applied */
-    uint64_t rights;       /* as in struct request */
+    uint64_t acl_hash;     /* as in struct request */
 };
 
 /* Grows to the size that a turn needs, and is reused. All zero is an empty list. */
 struct pending_list {
-    struct pending_request *ops;
+    struct pending_request *items;
     size_t count, capacity;
-    uint8_t *asked;
-    size_t asked_bytes, asked_capacity;
+    uint8_t *bytes;
+    size_t bytes_size, bytes_capacity;
 };
 
 /* Appends `op`. Returns the place to which the caller must write its op->asked_size bytes. */
 uint8_t *pending_list_add(struct pending_list *list, const struct pending_request *pending);
 /* The same, but copies `asked` (op->asked_size bytes). */
 void pending_list_push(struct pending_list *list, const struct pending_request *pending,
-                       const uint8_t *asked);
-const uint8_t *pending_list_asked(const struct pending_list *list,
+                       const uint8_t *bytes);
+const uint8_t *pending_list_bytes(const struct pending_list *list,
                                   const struct pending_request *pending);
 /* Puts the operations of `first` before those of `rest`, and leaves `first` empty. */
 void pending_list_join(struct pending_list *first, struct pending_list *rest);

@@ -437,7 +437,7 @@ enum client_verdict node_take_change(struct node *node, struct client *client,
     if (!node_has_batch_left(node))
         return node_refuse(client, request, REPLY_BUSY,
                            "too many batches are waiting to be committed", &node->counters.busy);
-    if (!storage_room(node->storage, node->waiting.size + 2 * ENTRY_HEADER_SIZE + MEMBERS_SIZE_MAX,
+    if (!storage_room(node->storage, node->pending.size + 2 * ENTRY_HEADER_SIZE + MEMBERS_SIZE_MAX,
                       false))
         return node_refuse(client, request, REPLY_NO_SPACE,
                            "disk: no space left: `raftkv status` says where",
@@ -451,7 +451,7 @@ enum client_verdict node_take_change(struct node *node, struct client *client,
     }
     if (text != NULL)
         return node_refuse(client, request, REPLY_REFUSED, text, &node->counters.refused_changes);
-    node_wait_for_entry(node, client, request);
+    node_await_entry(node, client, request);
     return CLIENT_ALONE;
 }
 

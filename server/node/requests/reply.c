@@ -28,37 +28,37 @@ enum client_verdict node_refuse(struct client *client, const struct request *req
     return verdict;
 }
 
-enum client_verdict node_answer_pieces(struct client *client, const struct request *request,
-                                       const struct buffer *answer)
+enum client_verdict node_reply_elements(struct client *client, const struct request *request,
+                                        const struct buffer *elements)
 {
     struct kv_listener listener = client_listener(client);
 
     if (!request->noreply)
-        answer_tell(buffer_front(answer), answer->size, &listener);
+        answer_tell(buffer_front(elements), elements->size, &listener);
     client_answer(client, request, NULL);
     return CLIENT_ANSWERED;
 }
 
-enum client_verdict node_tell_error(struct client *client, const struct request *request,
-                                    const char *text)
+enum client_verdict node_reply_error(struct client *client, const struct request *request,
+                                     const char *text)
 {
-    struct buffer answer = { 0 };
+    struct buffer elements = { 0 };
 
     if (client_outstanding(client) != 0)
         return CLIENT_LATER;
-    answer_put_error(&answer, text);
-    enum client_verdict verdict = node_answer_pieces(client, request, &answer);
-    buffer_release(&answer);
+    answer_put_error(&elements, text);
+    enum client_verdict verdict = node_reply_elements(client, request, &elements);
+    buffer_release(&elements);
     return verdict;
 }
 
-#define ANSWER_BYTES_MAX (UINT64_C(2) << 30) /* sizes of answers have 32 bits */
+#define REPLY_BYTES_MAX (UINT64_C(2) << 30) /* sizes of answers have 32 bits */
 
 uint64_t node_reply_max(const struct node *node)
 {
     const struct config_limits *limits = &node->config->limits;
     const uint64_t half = limits->client_memory_bytes / 2;
-    const uint64_t most = half < ANSWER_BYTES_MAX ? half : ANSWER_BYTES_MAX;
+    const uint64_t most = half < REPLY_BYTES_MAX ? half : REPLY_BYTES_MAX;
 
     return most > limits->output_bytes ? most : limits->output_bytes;
 }

@@ -107,7 +107,7 @@ static void store_breathe(void *context)
     source->steps.breathe(source->steps.context);
 }
 
-struct kv_allocator node_draft_allocator(struct store_source *source)
+struct kv_allocator node_overlay_allocator(struct store_source *source)
 {
     struct kv_allocator allocator = node_store_allocator;
     allocator.breathe = source->steps.breathe != NULL ? store_breathe : NULL;
@@ -118,7 +118,7 @@ struct kv_allocator node_draft_allocator(struct store_source *source)
 
 struct kv_allocator node_store_allocator_from(struct store_source *source)
 {
-    struct kv_allocator allocator = node_draft_allocator(source);
+    struct kv_allocator allocator = node_overlay_allocator(source);
     allocator.alloc = store_alloc_ready;
     allocator.release = store_release_ready;
     allocator.keep = store_keep;

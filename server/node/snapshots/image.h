@@ -34,7 +34,7 @@ struct store_source {
 };
 struct kv_allocator node_store_allocator_from(struct store_source *source);
 /* For a draft: it breathes too, and keeps no buffers. */
-struct kv_allocator node_draft_allocator(struct store_source *source);
+struct kv_allocator node_overlay_allocator(struct store_source *source);
 
 #define NODE_IMAGE_VERSION_MIN 2
 #define NODE_IMAGE_VERSION_UNIX 3

@@ -19,7 +19,7 @@
 
 #define START UINT64_C(0x243f6a8885a308d3)
 #define FACTOR UINT64_C(0x9e3779b97f4a7c15)
-#define LANE_BYTES 32
+#define QUEUE_BYTES 32
 /* Begins the hash of each kind of thing, so that none can pass for another. */
 enum kind { KIND_LINE = 1, KIND_BYTES, KIND_NUMBER };
 
@@ -85,7 +85,7 @@ static uint64_t hash_word(uint64_t hash, uint64_t word)
 static uint64_t hash_lanes(uint64_t hash, const uint8_t *bytes, size_t size)
 {
     uint64_t a = hash, b = hash + 1, c = hash + 2, d = hash + 3;
-    for (; size != 0; bytes += LANE_BYTES, size -= LANE_BYTES) {
+    for (; size != 0; bytes += QUEUE_BYTES, size -= QUEUE_BYTES) {
         a = hash_word(a, load_u64(bytes));
         b = hash_word(b, load_u64(bytes + 8));
         c = hash_word(c, load_u64(bytes + 16));
@@ -97,8 +97,8 @@ static uint64_t hash_lanes(uint64_t hash, const uint8_t *bytes, size_t size)
 static uint64_t siphash_bytes(uint64_t hash, const uint8_t *bytes, size_t size)
 {
     hash = hash_word(hash, size);
-    if (size >= 2 * LANE_BYTES) {
-        size_t whole = size - size % LANE_BYTES;
+    if (size >= 2 * QUEUE_BYTES) {
+        size_t whole = size - size % QUEUE_BYTES;
         hash = hash_lanes(hash, bytes, whole);
         bytes += whole;
         size -= whole;

@@ -138,7 +138,7 @@ struct watched { /* a node */
     uint64_t clock_term; /* whose leader it has last heard */
 
     struct follower followers[RAFT_VOTERS_MAX]; /* by slots, while it leads */
-    uint64_t home; /* its process in the calls of waits; 0: not known */
+    uint64_t origin; /* its process in the calls of waits; 0: not known */
 
     /* as last seen in this life */
     uint64_t term, commit_index, applied_index;

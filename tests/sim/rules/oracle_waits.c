@@ -72,7 +72,7 @@ void oracle_group_given_up(struct oracle *oracle, uint64_t number)
 static int home_of(const struct oracle *oracle, const struct kv_record *command)
 {
     for (int slot = 0; slot < RAFT_VOTERS_MAX; slot++)
-        if (oracle->nodes[slot].home == command->client)
+        if (oracle->nodes[slot].origin == command->client)
             return slot;
     return -1;
 }
@@ -87,7 +87,7 @@ static void check_call(struct oracle *oracle, int leader, const struct entry *en
     if (call.opcode == KV_OP_LPUSH || call.opcode == KV_OP_ZADD)
         return; /* it puts something back */
     if (read != NULL)
-        oracle->nodes[read->node].home = command->client;
+        oracle->nodes[read->node].origin = command->client;
     const int home = home_of(oracle, command);
     if (home < 0 || home == leader)
         return;

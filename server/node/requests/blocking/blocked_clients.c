@@ -13,35 +13,37 @@
 #define WHY_SIZE_MAX 256                /* of the text of an error */
 /* -- All waits --------------------------------------------------------------------------------- */
 
-void node_waits_init(struct node_waits *waits)
+void node_blocking_init(struct node_blocking *blocking)
 {
-    list_init(&waits->untold);
-    list_init(&waits->told);
-    list_init(&waits->woken);
-    list_init(&waits->back);
+    list_init(&blocking->unsent);
+    list_init(&blocking->registered);
+    list_init(&blocking->woken);
+    list_init(&blocking->back);
 }
 
 /* At least half of the places are free, so the next one is near. */
-static uint32_t find_place(struct node_waits *waits)
+static uint32_t find_slot(struct node_blocking *blocking)
 {
-    const uint32_t capacity = waits->capacity;
+    const uint32_t capacity = blocking->capacity;
 
-    if (2 * waits->count >= capacity) {
-        waits->capacity = capacity == 0 ? 16 : 2 * capacity;
-        waits->places = realloc(waits->places, waits->capacity * sizeof(struct wait *));
-        if (waits->places == NULL)
+    if (2 * blocking->count >= capacity) {
+        blocking->capacity = capacity == 0 ? 16 : 2 * capacity;
+        blocking->slots =
+            realloc(blocking->slots, blocking->capacity * sizeof(struct blocked_client *));
+        if (blocking->slots == NULL)
             abort();
-        memset(waits->places + capacity, 0, (waits->capacity - capacity) * sizeof(struct wait *));
+        memset(blocking->slots + capacity, 0,
+               (blocking->capacity - capacity) * sizeof(struct blocked_client *));
     }
     do
-        waits->last_place = (waits->last_place + 1) % waits->capacity;
-    while (waits->places[waits->last_place] != NULL);
-    return waits->last_place;
+        blocking->last_slot = (blocking->last_slot + 1) % blocking->capacity;
+    while (blocking->slots[blocking->last_slot] != NULL);
+    return blocking->last_slot;
 }
 
 static uint64_t bytes_of(uint64_t size, uint32_t keys)
 {
-    return WAIT_BYTES + size + (uint64_t)keys * WAIT_KEY_BYTES;
+    return BLOCKED_BYTES + size + (uint64_t)keys * BLOCKED_KEY_BYTES;
 }
 
 /* How many keys a call may name. */
@@ -52,81 +54,83 @@ static uint32_t keys_of(const struct kv_op *op)
                                             : op->count;
 }
 
-struct wait *blocked_add(struct node *node, const struct kv_op *op)
+struct blocked_client *blocked_add(struct node *node, const struct kv_op *op)
 {
-    struct node_waits *waits = &node->waits;
-    const uint32_t size = (uint32_t)kv_op_size(op), place = find_place(waits);
-    struct wait *wait = malloc(sizeof *wait + size);
+    struct node_blocking *blocking = &node->blocking;
+    const uint32_t size = (uint32_t)kv_op_size(op), slot = find_slot(blocking);
+    struct blocked_client *blocked = malloc(sizeof *blocked + size);
 
-    if (wait == NULL)
+    if (blocked == NULL)
         abort();
-    *wait = (struct wait){
-        .number = ++waits->last_number << WAIT_PLACE_BITS | place,
+    *blocked = (struct blocked_client){
+        .number = ++blocking->last_number << BLOCKED_SLOT_BITS | slot,
         .began_ns = node->now_ns,
         .keys = keys_of(op),
         .size = size,
     };
-    kv_op_encode(op, wait->op);
-    waits->places[place] = wait;
-    waits->count++;
-    waits->bytes += bytes_of(size, wait->keys);
-    list_append(&waits->untold, &wait->in_list);
-    return wait;
+    kv_op_encode(op, blocked->op);
+    blocking->slots[slot] = blocked;
+    blocking->count++;
+    blocking->bytes += bytes_of(size, blocked->keys);
+    list_append(&blocking->unsent, &blocked->in_list);
+    return blocked;
 }
 
-void blocked_drop(struct node *node, struct wait *wait)
+void blocked_drop(struct node *node, struct blocked_client *blocked)
 {
-    struct node_waits *waits = &node->waits;
+    struct node_blocking *blocking = &node->blocking;
 
-    node_drop_readers(node, wait);
-    waits->places[WAIT_PLACE(wait->number)] = NULL;
-    waits->count--;
-    waits->bytes -= bytes_of(wait->size, wait->keys);
-    heap_remove(&waits->due, &wait->due);
-    list_remove(&wait->in_list);
-    free(wait);
+    node_drop_readers(node, blocked);
+    blocking->slots[BLOCKED_SLOT(blocked->number)] = NULL;
+    blocking->count--;
+    blocking->bytes -= bytes_of(blocked->size, blocked->keys);
+    heap_remove(&blocking->due, &blocked->due);
+    list_remove(&blocked->in_list);
+    free(blocked);
 }
 
-struct wait *blocked_find(const struct node_waits *waits, uint64_t number)
+struct blocked_client *blocked_find(const struct node_blocking *blocking, uint64_t number)
 {
-    const uint32_t place = WAIT_PLACE(number);
-    struct wait *wait = place < waits->capacity ? waits->places[place] : NULL;
+    const uint32_t slot = BLOCKED_SLOT(number);
+    struct blocked_client *blocked = slot < blocking->capacity ? blocking->slots[slot] : NULL;
 
-    return wait != NULL && wait->number == (number & ~WAIT_MINDS_TYPE) ? wait : NULL;
+    return blocked != NULL && blocked->number == (number & ~BLOCKED_FAILS_ON_WRONG_TYPE) ? blocked
+                                                                                         : NULL;
 }
 
-void node_waits_release(struct node *node)
+void node_blocking_release(struct node *node)
 {
-    struct node_waits *waits = &node->waits;
+    struct node_blocking *blocking = &node->blocking;
 
-    for (uint32_t i = 0; i < waits->capacity; i++)
-        if (waits->places[i] != NULL)
-            blocked_drop(node, waits->places[i]);
-    free(waits->places);
-    heap_release(&waits->due);
-    buffer_release(&waits->answer);
+    for (uint32_t i = 0; i < blocking->capacity; i++)
+        if (blocking->slots[i] != NULL)
+            blocked_drop(node, blocking->slots[i]);
+    free(blocking->slots);
+    heap_release(&blocking->due);
+    buffer_release(&blocking->reply);
 }
 
 /* -- Answers ----------------------------------------------------------------------------------- */
 
 /* Answers the client with this one piece, or with `reply`. With neither, it was told the answer. */
-void blocked_reply(struct wait *wait, const struct kv_reply *piece, const struct reply *reply)
+void blocked_reply(struct blocked_client *blocked, const struct kv_reply *element,
+                   const struct reply *reply)
 {
-    struct client *client = wait->client;
+    struct client *client = blocked->client;
 
-    wait->client = NULL;
+    blocked->client = NULL;
     client_set_cookie(client, 0);
-    if (piece != NULL && !wait->noreply) {
+    if (element != NULL && !blocked->noreply) {
         const struct kv_listener listener = client_listener(client);
-        listener.tell(listener.context, piece);
+        listener.tell(listener.context, element);
     }
-    client_complete(client, wait->noreply, reply);
+    client_complete(client, blocked->noreply, reply);
 }
 
-void node_complete_wait(struct node *node, struct wait *wait)
+void node_complete_blocked(struct node *node, struct blocked_client *blocked)
 {
-    blocked_reply(wait, NULL, NULL);
-    blocked_drop(node, wait);
+    blocked_reply(blocked, NULL, NULL);
+    blocked_drop(node, blocked);
 }
 
 static const char stopping[] = "this node is stopping: use another one";
@@ -134,7 +138,7 @@ const char node_cannot_deliver[] =
     "this node is behind the leader, or its disk is full or hangs: use another one";
 
 /* The leader has logged nothing for the wait, and will not. */
-static void answer_end(struct node *node, struct wait *wait)
+static void reply_to_end(struct node *node, struct blocked_client *blocked)
 {
     const struct reply refusal = { .type = REPLY_ERROR,
                                    .error = REPLY_UNAVAILABLE,
@@ -145,47 +149,48 @@ static void answer_end(struct node *node, struct wait *wait)
                                                .size = sizeof text - 1 };
     static const struct kv_reply null = { .type = KV_REPLY_NULL_ARRAY };
 
-    if (wait->end == WAIT_STOPPED) {
+    if (blocked->end == BLOCKED_STOPPED) {
         node->counters.unavailable++;
-        blocked_reply(wait, NULL, &refusal);
+        blocked_reply(blocked, NULL, &refusal);
         return;
     }
-    blocked_reply(wait, wait->end == WAIT_UNBLOCKED ? &unblocked : &null, NULL);
+    blocked_reply(blocked, blocked->end == BLOCKED_UNBLOCKED ? &unblocked : &null, NULL);
 }
 
-static void answer_no_space(struct node *node, struct wait *wait, const struct peer_wait *message)
+static void reply_no_space(struct node *node, struct blocked_client *blocked,
+                           const struct peer_block *message)
 {
     char why[WHY_SIZE_MAX];
 
     snprintf(why, sizeof why, "%.*s", (int)message->size, (const char *)message->bytes);
     node->counters.no_space++;
-    blocked_reply(wait, NULL,
+    blocked_reply(blocked, NULL,
                   &(struct reply){ .type = REPLY_ERROR, .error = REPLY_NO_SPACE, .text = why });
 }
 
 /* Whether a leader may have logged a call for it. */
-static bool may_be_served(const struct wait *wait)
+static bool may_be_served(const struct blocked_client *blocked)
 {
-    return wait->is_known || wait->is_doubted;
+    return blocked->is_registered || blocked->is_in_doubt;
 }
 
 /* The wait has no client any more. If the leader knows it, it stays until the leader is told. */
-static void forget(struct node *node, struct wait *wait)
+static void forget(struct node *node, struct blocked_client *blocked)
 {
-    if (!wait->is_known) {
-        blocked_drop(node, wait);
+    if (!blocked->is_registered) {
+        blocked_drop(node, blocked);
         return;
     }
-    wait->end = WAIT_LEFT;
-    heap_remove(&node->waits.due, &wait->due);
-    list_remove(&wait->in_list);
-    list_append(&node->waits.untold, &wait->in_list);
+    blocked->end = BLOCKED_LEFT;
+    heap_remove(&node->blocking.due, &blocked->due);
+    list_remove(&blocked->in_list);
+    list_append(&node->blocking.unsent, &blocked->in_list);
 }
 
 /* Ends a wait of which the leader says nothing. If an element still comes, it is put back. */
-static void give_up(struct node *node, struct wait *wait, const char *why)
+static void give_up(struct node *node, struct blocked_client *blocked, const char *why)
 {
-    const bool is_unknown = may_be_served(wait);
+    const bool is_unknown = may_be_served(blocked);
     char doubt[WHY_SIZE_MAX];
     const struct reply reply = {
         .type = REPLY_ERROR,
@@ -196,13 +201,13 @@ static void give_up(struct node *node, struct wait *wait, const char *why)
     snprintf(doubt, sizeof doubt, "this may or may not have taken an element: %s", why);
     node->counters.unknown_outcome += is_unknown;
     node->counters.unavailable += !is_unknown;
-    blocked_reply(wait, NULL, &reply);
-    forget(node, wait);
+    blocked_reply(blocked, NULL, &reply);
+    forget(node, blocked);
 }
 
 /* -- The beginning and the end ----------------------------------------------------------------- */
 
-uint64_t node_wait_due_ns(const struct node *node, const struct request *request)
+uint64_t node_block_due_ns(const struct node *node, const struct request *request)
 {
     const bool is_for_ever = request->wait_ms == 0 || request->wait_ms >= FOR_EVER_MS;
 
@@ -219,78 +224,78 @@ const char *node_why_cannot_block(struct node *node, const struct kv_op *op,
     if (why != NULL)
         return why;
     *error = REPLY_REFUSED;
-    if (keys > WAIT_KEYS_MAX)
+    if (keys > BLOCKED_KEYS_MAX)
         return "a client waits for at most 1024 keys";
     *error = REPLY_BUSY;
-    return node->waits.bytes + bytes_of(kv_op_size(op), keys) > WAITS_BYTES_MAX
+    return node->blocking.bytes + bytes_of(kv_op_size(op), keys) > BLOCKING_BYTES_MAX
                ? "clients of this node already wait for 64 MiB of keys"
                : NULL;
 }
 
-struct wait *node_begin_wait(struct node *node, struct client *client, const struct kv_op *op,
-                             bool noreply, uint64_t due_ns)
+struct blocked_client *node_block_client(struct node *node, struct client *client,
+                                         const struct kv_op *op, bool noreply, uint64_t due_ns)
 {
-    struct wait *wait = blocked_add(node, op);
+    struct blocked_client *blocked = blocked_add(node, op);
 
-    wait->client = client;
-    wait->noreply = noreply;
-    client_set_cookie(client, wait->number);
+    blocked->client = client;
+    blocked->noreply = noreply;
+    client_set_cookie(client, blocked->number);
     client_begin_wait(client);
     if (due_ns != 0) {
-        wait->due.rank = due_ns;
-        heap_add(&node->waits.due, &wait->due);
+        blocked->due.rank = due_ns;
+        heap_add(&node->blocking.due, &blocked->due);
     }
-    return wait;
+    return blocked;
 }
 
-static void set_due(struct node *node, struct wait *wait, uint64_t due_ns)
+static void set_due(struct node *node, struct blocked_client *blocked, uint64_t due_ns)
 {
-    heap_remove(&node->waits.due, &wait->due);
-    wait->due.rank = due_ns;
-    heap_add(&node->waits.due, &wait->due);
+    heap_remove(&node->blocking.due, &blocked->due);
+    blocked->due.rank = due_ns;
+    heap_add(&node->blocking.due, &blocked->due);
 }
 
 /* The leader is to forget the wait. If it does not say that it has, the end is unknown. */
-static void end(struct node *node, struct wait *wait, enum wait_end why)
+static void end(struct node *node, struct blocked_client *blocked, enum blocked_end why)
 {
-    struct node_waits *waits = &node->waits;
+    struct node_blocking *blocking = &node->blocking;
 
-    if (wait->end != WAIT_GOES_ON)
+    if (blocked->end != BLOCKED_STILL)
         return;
-    wait->end = why;
-    if (wait->readers != NULL || (why != WAIT_TIMED_OUT && !may_be_served(wait))) {
-        answer_end(node, wait);
-        blocked_drop(node, wait);
+    blocked->end = why;
+    if (blocked->readers != NULL || (why != BLOCKED_TIMED_OUT && !may_be_served(blocked))) {
+        reply_to_end(node, blocked);
+        blocked_drop(node, blocked);
         return;
     }
-    set_due(node, wait, node->now_ns + NODE_DOUBT_MS * NODE_NS_PER_MS);
-    if (!wait->is_known)
+    set_due(node, blocked, node->now_ns + NODE_DOUBT_MS * NODE_NS_PER_MS);
+    if (!blocked->is_registered)
         return; /* it keeps its place: perhaps the leader has the first parts of its call */
-    list_remove(&wait->in_list);
-    list_append(&waits->untold, &wait->in_list);
+    list_remove(&blocked->in_list);
+    list_append(&blocking->unsent, &blocked->in_list);
 }
 
 /* The client is freed when its request is completed. */
-static void leave(struct node *node, struct wait *wait)
+static void leave(struct node *node, struct blocked_client *blocked)
 {
     static const struct reply none = { .type = REPLY_DONE };
 
-    wait->noreply = true;
-    blocked_reply(wait, NULL, &none);
-    forget(node, wait);
+    blocked->noreply = true;
+    blocked_reply(blocked, NULL, &none);
+    forget(node, blocked);
 }
 
 void node_on_unblock(void *context, struct client *client, enum client_unblock why)
 {
     struct node *node = context;
-    struct wait *wait = blocked_find(&node->waits, client_cookie(client));
+    struct blocked_client *blocked = blocked_find(&node->blocking, client_cookie(client));
 
-    if (wait == NULL || wait->client != client)
+    if (blocked == NULL || blocked->client != client)
         return;
     if (why == CLIENT_HAS_LEFT)
-        leave(node, wait);
+        leave(node, blocked);
     else
-        end(node, wait, why == CLIENT_UNBLOCK_ERROR ? WAIT_UNBLOCKED : WAIT_TIMED_OUT);
+        end(node, blocked, why == CLIENT_UNBLOCK_ERROR ? BLOCKED_UNBLOCKED : BLOCKED_TIMED_OUT);
 }
 
 static void end_due(struct node *node)
@@ -298,53 +303,53 @@ static void end_due(struct node *node)
     const uint64_t calm_ns = node->busy_ns + NODE_DOUBT_MS * NODE_NS_PER_MS; /* breath.h */
     struct heap_item *first;
 
-    while ((first = heap_first(&node->waits.due)) != NULL && first->rank <= node->now_ns) {
-        struct wait *wait = CONTAINER_OF(first, struct wait, due);
-        if (wait->end == WAIT_GOES_ON)
-            end(node, wait, WAIT_TIMED_OUT);
+    while ((first = heap_first(&node->blocking.due)) != NULL && first->rank <= node->now_ns) {
+        struct blocked_client *blocked = CONTAINER_OF(first, struct blocked_client, due);
+        if (blocked->end == BLOCKED_STILL)
+            end(node, blocked, BLOCKED_TIMED_OUT);
         else if (node->now_ns < calm_ns)
-            set_due(node, wait, calm_ns);
-        else if (may_be_served(wait) || node->waits.state == WAITS_CLOSED)
-            give_up(node, wait, "no leader has answered in time");
+            set_due(node, blocked, calm_ns);
+        else if (may_be_served(blocked) || node->blocking.state == BLOCKING_CLOSED)
+            give_up(node, blocked, "no leader has answered in time");
         else
-            give_up(node, wait, node_cannot_deliver);
+            give_up(node, blocked, node_cannot_deliver);
     }
 }
 
-void node_end_waits(struct node *node)
+void node_unblock_all(struct node *node)
 {
-    const struct node_waits *waits = &node->waits;
+    const struct node_blocking *blocking = &node->blocking;
 
-    for (uint32_t i = 0; i < waits->capacity; i++)
-        if (waits->places[i] != NULL && waits->places[i]->client != NULL)
-            end(node, waits->places[i], WAIT_STOPPED);
+    for (uint32_t i = 0; i < blocking->capacity; i++)
+        if (blocking->slots[i] != NULL && blocking->slots[i]->client != NULL)
+            end(node, blocking->slots[i], BLOCKED_STOPPED);
 }
 
 static void give_up_all(struct node *node, const char *why)
 {
-    const struct node_waits *waits = &node->waits;
+    const struct node_blocking *blocking = &node->blocking;
 
-    for (uint32_t i = 0; i < waits->capacity; i++)
-        if (waits->places[i] != NULL && waits->places[i]->client != NULL)
-            give_up(node, waits->places[i], why);
+    for (uint32_t i = 0; i < blocking->capacity; i++)
+        if (blocking->slots[i] != NULL && blocking->slots[i]->client != NULL)
+            give_up(node, blocking->slots[i], why);
 }
 
 /* Refuses the waits that have certainly taken nothing. The others go on for NODE_DOUBT_MS, since the
  * log may tell; but not to a node that was removed. */
 static void do_without_leader(struct node *node, const char *why)
 {
-    const struct node_waits *waits = &node->waits;
+    const struct node_blocking *blocking = &node->blocking;
 
     if (node->now_ns >= node_alone_doubt_ns(node) || strcmp(node_membership(node), "removed") == 0)
         give_up_all(node, why);
-    for (uint32_t i = 0; i < waits->capacity; i++) {
-        struct wait *wait = waits->places[i];
-        if (wait != NULL && wait->client != NULL && !may_be_served(wait))
-            give_up(node, wait, why);
+    for (uint32_t i = 0; i < blocking->capacity; i++) {
+        struct blocked_client *blocked = blocking->slots[i];
+        if (blocked != NULL && blocked->client != NULL && !may_be_served(blocked))
+            give_up(node, blocked, why);
     }
 }
 
-void node_stop_waits(struct node *node)
+void node_fail_blocked(struct node *node)
 {
     give_up_all(node, stopping);
 }
@@ -356,22 +361,22 @@ void blocked_log_lost_element(struct node *node, const char *why)
 }
 
 /* The calls of waits that were told to a leader may be among the entries that the snapshot covers. */
-void node_miss_waits(struct node *node)
+void node_blocking_on_snapshot(struct node *node)
 {
-    const struct node_waits *waits = &node->waits;
+    const struct node_blocking *blocking = &node->blocking;
     uint32_t clients = 0;
 
     node_all_keys_changed(node);
-    for (uint32_t i = 0; i < waits->capacity; i++) {
-        struct wait *wait = waits->places[i];
-        if (wait == NULL || !may_be_served(wait))
+    for (uint32_t i = 0; i < blocking->capacity; i++) {
+        struct blocked_client *blocked = blocking->slots[i];
+        if (blocked == NULL || !may_be_served(blocked))
             continue;
-        if (wait->client != NULL) {
-            give_up(node, wait, "this node was behind, and got a snapshot instead of the log");
+        if (blocked->client != NULL) {
+            give_up(node, blocked, "this node was behind, and got a snapshot instead of the log");
             clients++;
-        } else if (wait->end != WAIT_LEFT) {
+        } else if (blocked->end != BLOCKED_LEFT) {
             blocked_log_lost_element(node, "a snapshot may cover the entry that puts it back");
-            blocked_drop(node, wait);
+            blocked_drop(node, blocked);
         }
     }
     if (clients > 0)
@@ -382,169 +387,173 @@ void node_miss_waits(struct node *node)
 
 /* -- The leader -------------------------------------------------------------------------------- */
 
-void node_send_wait(struct node *node, uint32_t to, const struct peer_wait *message)
+void node_send_block(struct node *node, uint32_t to, const struct peer_block *message)
 {
     if (to == node->self->id)
-        node_on_wait(node, to, message);
+        node_on_block(node, to, message);
     else
-        peers_send_wait(node->peers, to, message);
+        peers_send_block(node->peers, to, message);
 }
 
-static void say(struct node *node, enum peer_wait_kind kind, const struct wait *wait)
+static void send_message(struct node *node, enum peer_block_kind kind,
+                         const struct blocked_client *blocked)
 {
-    const struct node_waits *waits = &node->waits;
+    const struct node_blocking *blocking = &node->blocking;
 
-    node_send_wait(node, waits->leader,
-                   &(struct peer_wait){ .term = waits->term,
-                                        .home = waits->home,
-                                        .number = wait == NULL ? 0 : wait->number,
-                                        .has_left = wait != NULL && wait->end == WAIT_LEFT,
-                                        .kind = (uint16_t)kind });
+    node_send_block(
+        node, blocking->leader,
+        &(struct peer_block){ .term = blocking->term,
+                              .origin = blocking->origin,
+                              .number = blocked == NULL ? 0 : blocked->number,
+                              .has_left = blocked != NULL && blocked->end == BLOCKED_LEFT,
+                              .kind = (uint16_t)kind });
 }
 
 /* The leader forgets all waits, or has done so. */
-static void close_waits(struct node *node)
+static void unregister_all(struct node *node)
 {
-    struct node_waits *waits = &node->waits;
+    struct node_blocking *blocking = &node->blocking;
     struct list_link *next;
 
-    waits->state = WAITS_CLOSED;
-    list_move(&waits->untold, &waits->told); /* they are told again in the same order */
-    list_move(&waits->told, &waits->untold);
-    for (struct list_link *at = waits->untold.next; at != &waits->untold; at = next) {
-        struct wait *wait = CONTAINER_OF(at, struct wait, in_list);
+    blocking->state = BLOCKING_CLOSED;
+    list_move(&blocking->unsent, &blocking->registered); /* they are told again in the same order */
+    list_move(&blocking->registered, &blocking->unsent);
+    for (struct list_link *at = blocking->unsent.next; at != &blocking->unsent; at = next) {
+        struct blocked_client *blocked = CONTAINER_OF(at, struct blocked_client, in_list);
         next = at->next;
-        wait->is_doubted |= wait->is_known;
-        wait->is_known = false;
-        wait->sent = 0;
-        if (wait->end == WAIT_LEFT)
-            blocked_drop(node, wait);
+        blocked->is_in_doubt |= blocked->is_registered;
+        blocked->is_registered = false;
+        blocked->sent = 0;
+        if (blocked->end == BLOCKED_LEFT)
+            blocked_drop(node, blocked);
     }
 }
 
-void node_waits_lost(struct node *node, uint32_t peer)
+void node_blocking_lost(struct node *node, uint32_t peer)
 {
-    if (node->waits.leader == peer && node->waits.state != WAITS_CLOSED)
-        close_waits(node);
+    if (node->blocking.leader == peer && node->blocking.state != BLOCKING_CLOSED)
+        unregister_all(node);
 }
 
 static bool has_leader(const struct node *node)
 {
-    return node->kv != NULL && node_takes_streams(node, node->raft.leader);
+    return node->kv != NULL && node_takes_channels(node, node->raft.leader);
 }
 
-static void keep_in_touch(struct node *node)
+static void sync_with_leader(struct node *node)
 {
-    struct node_waits *waits = &node->waits;
+    struct node_blocking *blocking = &node->blocking;
     const struct raft *raft = &node->raft;
 
-    if (waits->state != WAITS_CLOSED && waits->term != raft->term)
-        close_waits(node);
-    if (waits->state == WAITS_CLOSED && has_leader(node)) {
-        waits->home = peers_stream_identity(node->peers, node->self->id, 0);
-        waits->state = WAITS_ASKED;
-        waits->leader = raft->leader;
-        waits->term = raft->term;
-        waits->needed = 0;
-        say(node, PEER_WAITS_BEGIN, NULL);
+    if (blocking->state != BLOCKING_CLOSED && blocking->term != raft->term)
+        unregister_all(node);
+    if (blocking->state == BLOCKING_CLOSED && has_leader(node)) {
+        blocking->origin = peers_channel_identity(node->peers, node->self->id, 0);
+        blocking->state = BLOCKING_SYNCING;
+        blocking->leader = raft->leader;
+        blocking->term = raft->term;
+        blocking->needed = 0;
+        send_message(node, PEER_BLOCKING_BEGIN, NULL);
     }
-    if (waits->state == WAITS_ASKED && waits->needed != 0 && node->applied_index >= waits->needed)
-        waits->state = WAITS_OPEN;
+    if (blocking->state == BLOCKING_SYNCING && blocking->needed != 0 &&
+        node->applied_index >= blocking->needed)
+        blocking->state = BLOCKING_OPEN;
 }
 
 /* Tells the leader of the wait, in as many parts as there is room for. Returns whether it is told. */
-static bool tell_call(struct node *node, struct wait *wait)
+static bool send_op(struct node *node, struct blocked_client *blocked)
 {
-    const struct node_waits *waits = &node->waits;
+    const struct node_blocking *blocking = &node->blocking;
 
-    while (wait->sent < wait->size) {
-        size_t room = node_stream_room(node, waits->leader);
-        uint32_t left = wait->size - wait->sent;
-        uint32_t size = left < PEER_WAIT_BYTES_MAX ? left : PEER_WAIT_BYTES_MAX;
+    while (blocked->sent < blocked->size) {
+        size_t room = node_channel_room(node, blocking->leader);
+        uint32_t left = blocked->size - blocked->sent;
+        uint32_t size = left < PEER_BLOCK_BYTES_MAX ? left : PEER_BLOCK_BYTES_MAX;
         size = size < room ? size : (uint32_t)room;
         if (size == 0)
             return false;
-        const struct peer_wait message = {
-            .term = waits->term,
-            .home = waits->home,
-            .number = wait->number,
-            .waited_ns = node->now_ns - wait->began_ns,
-            .kind = size < left ? PEER_WAIT_PART : PEER_WAIT,
+        const struct peer_block message = {
+            .term = blocking->term,
+            .origin = blocking->origin,
+            .number = blocked->number,
+            .waited_ns = node->now_ns - blocked->began_ns,
+            .kind = size < left ? PEER_BLOCK_PART : PEER_BLOCK,
             .size = size,
-            .bytes = wait->op + wait->sent,
+            .bytes = blocked->op + blocked->sent,
         };
-        wait->sent += size;
-        node_send_wait(node, waits->leader, &message);
+        blocked->sent += size;
+        node_send_block(node, blocking->leader, &message);
     }
-    wait->is_known = true;
-    wait->is_doubted = false;
+    blocked->is_registered = true;
+    blocked->is_in_doubt = false;
     return true;
 }
 
-static bool may_tell(const struct node *node)
+static bool may_send(const struct node *node)
 {
-    const struct node_waits *waits = &node->waits;
+    const struct node_blocking *blocking = &node->blocking;
 
-    return waits->state == WAITS_OPEN && !list_is_empty(&waits->untold) &&
-           node_stream_room(node, waits->leader) > 0;
+    return blocking->state == BLOCKING_OPEN && !list_is_empty(&blocking->unsent) &&
+           node_channel_room(node, blocking->leader) > 0;
 }
 
 /* A wait that is over is told all the same, since the leader has to look once: perhaps there are
  * elements. */
-static void tell_leader(struct node *node)
+static void send_to_leader(struct node *node)
 {
-    struct node_waits *waits = &node->waits;
+    struct node_blocking *blocking = &node->blocking;
 
-    for (uint32_t i = 0; i < WAITS_TOLD_MAX && may_tell(node); i++) {
-        struct wait *wait = CONTAINER_OF(waits->untold.next, struct wait, in_list);
-        if (!wait->is_known && !tell_call(node, wait))
+    for (uint32_t i = 0; i < BLOCKING_SENT_MAX && may_send(node); i++) {
+        struct blocked_client *blocked =
+            CONTAINER_OF(blocking->unsent.next, struct blocked_client, in_list);
+        if (!blocked->is_registered && !send_op(node, blocked))
             return;
-        list_remove(&wait->in_list);
-        list_append(&waits->told, &wait->in_list);
-        const bool has_left = wait->end == WAIT_LEFT;
-        if (wait->end != WAIT_GOES_ON)
-            say(node, PEER_WAIT_END, wait);
+        list_remove(&blocked->in_list);
+        list_append(&blocking->registered, &blocked->in_list);
+        const bool has_left = blocked->end == BLOCKED_LEFT;
+        if (blocked->end != BLOCKED_STILL)
+            send_message(node, PEER_BLOCK_END, blocked);
         if (has_left)
-            blocked_drop(node, wait);
+            blocked_drop(node, blocked);
     }
 }
 
 static bool has_caught_up(const struct node *node)
 {
-    return !list_is_empty(&node->waits.back) && node->applied_index >= node->waits.back_index;
+    return !list_is_empty(&node->blocking.back) && node->applied_index >= node->blocking.back_index;
 }
 
-void node_waits_turn(struct node *node)
+void node_blocking_turn(struct node *node)
 {
-    struct node_waits *waits = &node->waits;
+    struct node_blocking *blocking = &node->blocking;
 
-    if (waits->count == 0)
+    if (blocking->count == 0)
         return;
     end_due(node);
     const char *why = node_lacks_leader(node);
     if (why != NULL)
         do_without_leader(node, why);
     node_readers_turn(node);
-    if (has_caught_up(node) && node->now_ns >= waits->back_ns)
-        list_move(&waits->back, &waits->untold);
-    if (!list_is_empty(&waits->untold) || !list_is_empty(&waits->told))
-        keep_in_touch(node);
-    tell_leader(node);
+    if (has_caught_up(node) && node->now_ns >= blocking->back_ns)
+        list_move(&blocking->back, &blocking->unsent);
+    if (!list_is_empty(&blocking->unsent) || !list_is_empty(&blocking->registered))
+        sync_with_leader(node);
+    send_to_leader(node);
 }
 
-uint64_t node_waits_deadline_ns(const struct node *node)
+uint64_t node_blocking_deadline_ns(const struct node *node)
 {
-    const struct node_waits *waits = &node->waits;
+    const struct node_blocking *blocking = &node->blocking;
     uint64_t deadline_ns = 0, alone_ns = node_alone_deadline_ns(node);
 
-    if (waits->count == 0)
+    if (blocking->count == 0)
         return 0;
-    if (may_tell(node) || !list_is_empty(&waits->woken))
+    if (may_send(node) || !list_is_empty(&blocking->woken))
         return NODE_AT_ONCE;
-    if (waits->due.count > 0)
-        sooner(&deadline_ns, heap_first(&waits->due)->rank);
+    if (blocking->due.count > 0)
+        sooner(&deadline_ns, heap_first(&blocking->due)->rank);
     if (has_caught_up(node))
-        sooner(&deadline_ns, waits->back_ns);
+        sooner(&deadline_ns, blocking->back_ns);
     if (alone_ns > node->now_ns) /* later, no wait is left that it ends */
         sooner(&deadline_ns, alone_ns);
     else if (node_alone_doubt_ns(node) > node->now_ns)
@@ -554,52 +563,53 @@ uint64_t node_waits_deadline_ns(const struct node *node)
 
 /* A node with a full disk may have all entries, and is passed over all the same. So it asks again only
  * after a heartbeat. */
-static void take_back(struct node *node, struct wait *wait, uint64_t needed)
+static void take_back(struct node *node, struct blocked_client *blocked, uint64_t needed)
 {
-    struct node_waits *waits = &node->waits;
+    struct node_blocking *blocking = &node->blocking;
 
-    if (wait->end == WAIT_STOPPED || wait->end == WAIT_UNBLOCKED) {
-        answer_end(node, wait);
-        blocked_drop(node, wait);
+    if (blocked->end == BLOCKED_STOPPED || blocked->end == BLOCKED_UNBLOCKED) {
+        reply_to_end(node, blocked);
+        blocked_drop(node, blocked);
         return;
     }
-    wait->is_known = false;
-    wait->sent = 0;
-    list_remove(&wait->in_list);
-    list_append(&waits->back, &wait->in_list);
-    waits->back_index = needed;
-    waits->back_ns = node->now_ns + node->raft.heartbeat_ms * NODE_NS_PER_MS;
+    blocked->is_registered = false;
+    blocked->sent = 0;
+    list_remove(&blocked->in_list);
+    list_append(&blocking->back, &blocked->in_list);
+    blocking->back_index = needed;
+    blocking->back_ns = node->now_ns + node->raft.heartbeat_ms * NODE_NS_PER_MS;
 }
 
 /* What the leader says. */
-static void hear(struct node *node, uint32_t from, const struct peer_wait *message)
+static void on_reply(struct node *node, uint32_t from, const struct peer_block *message)
 {
-    struct node_waits *waits = &node->waits;
-    struct wait *wait = blocked_find(waits, message->number);
+    struct node_blocking *blocking = &node->blocking;
+    struct blocked_client *blocked = blocked_find(blocking, message->number);
 
-    if (from != waits->leader || message->term != waits->term || message->home != waits->home)
+    if (from != blocking->leader || message->term != blocking->term ||
+        message->origin != blocking->origin)
         return;
-    const bool is_open = wait != NULL && wait->client != NULL && wait->is_known;
-    if (message->kind == PEER_WAITS_BEGUN && waits->state == WAITS_ASKED) {
-        waits->needed = message->number;
-    } else if (message->kind == PEER_WAIT_REFUSED && is_open && message->needed != 0) {
-        take_back(node, wait, message->needed);
-    } else if (message->kind == PEER_WAIT_REFUSED && is_open) {
-        answer_no_space(node, wait, message);
-        blocked_drop(node, wait);
-    } else if (message->kind == PEER_WAIT_ENDED && is_open && wait->end != WAIT_GOES_ON) {
-        answer_end(node, wait);
-        blocked_drop(node, wait);
+    const bool is_open = blocked != NULL && blocked->client != NULL && blocked->is_registered;
+    if (message->kind == PEER_BLOCKING_BEGUN && blocking->state == BLOCKING_SYNCING) {
+        blocking->needed = message->number;
+    } else if (message->kind == PEER_BLOCK_REFUSED && is_open && message->needed != 0) {
+        take_back(node, blocked, message->needed);
+    } else if (message->kind == PEER_BLOCK_REFUSED && is_open) {
+        reply_no_space(node, blocked, message);
+        blocked_drop(node, blocked);
+    } else if (message->kind == PEER_BLOCK_ENDED && is_open && blocked->end != BLOCKED_STILL) {
+        reply_to_end(node, blocked);
+        blocked_drop(node, blocked);
     }
 }
 
-void node_on_wait(void *context, uint32_t from, const struct peer_wait *message)
+void node_on_block(void *context, uint32_t from, const struct peer_block *message)
 {
     struct node *node = context;
 
-    if (message->kind == PEER_WAITS_BEGUN || message->kind == PEER_WAIT_ENDED ||
-        message->kind == PEER_WAIT_REFUSED)
-        hear(node, from, message);
+    if (message->kind == PEER_BLOCKING_BEGUN || message->kind == PEER_BLOCK_ENDED ||
+        message->kind == PEER_BLOCK_REFUSED)
+        on_reply(node, from, message);
     else
-        node_wanted_take(node, from, message);
+        node_leader_queue_on_message(node, from, message);
 }

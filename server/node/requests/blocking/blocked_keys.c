@@ -21,23 +21,24 @@ static uint64_t hash_of(const struct node *node, uint64_t within, const struct k
     return siphash_chunk(&secret, within, name->bytes, name->size);
 }
 
-static struct awaited_key *first_at(const struct awaited_keys *keys, uint64_t hash)
+static struct blocked_key *first_at(const struct blocked_keys *keys, uint64_t hash)
 {
     return keys->count == 0 ? NULL : keys->buckets[hash & (keys->capacity - 1)];
 }
 
-static bool has_name(const struct awaited_key *key, uint64_t hash, uint32_t database,
+static bool has_name(const struct blocked_key *key, uint64_t hash, uint32_t database,
                      const struct kv_argument *name)
 {
     return key->hash == hash && key->database == database && key->size == name->size &&
            memcmp(key->bytes, name->bytes, name->size) == 0;
 }
 
-static struct awaited_key *find(const struct node *node, uint64_t hash, enum awaited_kind kind,
+static struct blocked_key *find(const struct node *node, uint64_t hash, enum blocked_key_kind kind,
                                 uint32_t database, const struct kv_argument *name,
                                 const struct kv_argument *group)
 {
-    for (struct awaited_key *key = first_at(&node->awaited, hash); key != NULL; key = key->next)
+    for (struct blocked_key *key = first_at(&node->blocked_keys, hash); key != NULL;
+         key = key->next)
         if (key->kind == kind && has_name(key, hash, database, name) &&
             key->group_size == group->size &&
             (group->size == 0 || memcmp(key->bytes + key->size, group->bytes, group->size) == 0))
@@ -45,21 +46,21 @@ static struct awaited_key *find(const struct node *node, uint64_t hash, enum awa
     return NULL;
 }
 
-struct awaited_key *awaited_find(const struct node *node, enum awaited_kind kind, uint32_t database,
-                                 const struct kv_argument *name)
+struct blocked_key *blocked_key_find(const struct node *node, enum blocked_key_kind kind,
+                                     uint32_t database, const struct kv_argument *name)
 {
     return find(node, hash_of(node, database, name), kind, database, name, &no_group);
 }
 
-static void grow(struct awaited_keys *keys)
+static void grow(struct blocked_keys *keys)
 {
     const uint32_t capacity = keys->capacity == 0 ? KEYS_MIN : 2 * keys->capacity;
-    struct awaited_key **buckets = calloc(capacity, sizeof *buckets);
+    struct blocked_key **buckets = calloc(capacity, sizeof *buckets);
 
     if (buckets == NULL)
         abort();
     for (uint32_t i = 0; i < keys->capacity; i++) {
-        for (struct awaited_key *key = keys->buckets[i], *next; key != NULL; key = next) {
+        for (struct blocked_key *key = keys->buckets[i], *next; key != NULL; key = next) {
             next = key->next;
             key->next = buckets[key->hash & (capacity - 1)];
             buckets[key->hash & (capacity - 1)] = key;
@@ -70,19 +71,19 @@ static void grow(struct awaited_keys *keys)
     keys->capacity = capacity;
 }
 
-static struct awaited_key *add(struct node *node, uint64_t hash, enum awaited_kind kind,
+static struct blocked_key *add(struct node *node, uint64_t hash, enum blocked_key_kind kind,
                                uint32_t database, const struct kv_argument *name,
                                const struct kv_argument *group)
 {
-    struct awaited_keys *keys = &node->awaited;
-    struct awaited_key *key = malloc(sizeof *key + name->size + group->size);
+    struct blocked_keys *keys = &node->blocked_keys;
+    struct blocked_key *key = malloc(sizeof *key + name->size + group->size);
 
     if (key == NULL)
         abort();
     if (keys->count++ == keys->capacity)
         grow(keys);
-    keys->streams += kind == AWAITED_STREAM;
-    *key = (struct awaited_key){
+    keys->streams += kind == BLOCKED_ON_STREAM;
+    *key = (struct blocked_key){
         .hash = hash,
         .kind = kind,
         .database = database,
@@ -92,86 +93,88 @@ static struct awaited_key *add(struct node *node, uint64_t hash, enum awaited_ki
     memcpy(key->bytes, name->bytes, name->size);
     if (group->size > 0)
         memcpy(key->bytes + name->size, group->bytes, group->size);
-    if (kind != AWAITED_GROUP)
+    if (kind != BLOCKED_ON_GROUP)
         list_init(&key->readers);
-    struct awaited_key **bucket = &keys->buckets[key->hash & (keys->capacity - 1)];
+    struct blocked_key **bucket = &keys->buckets[key->hash & (keys->capacity - 1)];
     key->next = *bucket;
     *bucket = key;
     return key;
 }
 
-struct awaited_key *awaited_hold(struct node *node, enum awaited_kind kind, uint32_t database,
-                                 const struct kv_argument *name, const struct kv_argument *group)
+struct blocked_key *blocked_key_ref(struct node *node, enum blocked_key_kind kind,
+                                    uint32_t database, const struct kv_argument *name,
+                                    const struct kv_argument *group)
 {
     const uint64_t of_key = hash_of(node, database, name);
-    const uint64_t hash = kind == AWAITED_GROUP ? hash_of(node, of_key, group) : of_key;
-    struct awaited_key *key = find(node, hash, kind, database, name, group);
+    const uint64_t hash = kind == BLOCKED_ON_GROUP ? hash_of(node, of_key, group) : of_key;
+    struct blocked_key *key = find(node, hash, kind, database, name, group);
 
     if (key == NULL)
         key = add(node, hash, kind, database, name, group);
-    if (kind == AWAITED_GROUP && key->stream == NULL) {
-        key->stream = awaited_hold(node, AWAITED_GROUPS, database, name, &no_group);
+    if (kind == BLOCKED_ON_GROUP && key->stream == NULL) {
+        key->stream = blocked_key_ref(node, BLOCKED_ON_GROUPS, database, name, &no_group);
         list_append(&key->stream->groups, &key->in_groups);
     }
-    key->holders++;
+    key->references++;
     return key;
 }
 
-void awaited_let_go(struct node *node, struct awaited_key *key)
+void blocked_key_unref(struct node *node, struct blocked_key *key)
 {
-    struct awaited_keys *keys = &node->awaited;
-    struct awaited_key **at = &keys->buckets[key->hash & (keys->capacity - 1)];
+    struct blocked_keys *keys = &node->blocked_keys;
+    struct blocked_key **at = &keys->buckets[key->hash & (keys->capacity - 1)];
 
-    if (--key->holders > 0)
+    if (--key->references > 0)
         return;
     while (*at != key)
         at = &(*at)->next;
     *at = key->next;
     keys->count--;
-    keys->streams -= key->kind == AWAITED_STREAM;
+    keys->streams -= key->kind == BLOCKED_ON_STREAM;
     list_remove(&key->in_changed);
-    heap_release(&key->free);
+    heap_release(&key->queue);
     if (key->stream != NULL) {
         list_remove(&key->in_groups);
-        awaited_let_go(node, key->stream);
+        blocked_key_unref(node, key->stream);
     }
     free(key);
 }
 
-void awaited_release(struct awaited_keys *keys)
+void blocked_keys_release(struct blocked_keys *keys)
 {
     assert(keys->count == 0);
     free(keys->buckets);
 }
 
-bool node_awaits_keys(const struct node *node)
+bool node_has_blocked_keys(const struct node *node)
 {
-    return node->awaited.count > 0;
+    return node->blocked_keys.count > 0;
 }
 
-static void tell(struct node *node, struct awaited_key *key)
+static void notify(struct node *node, struct blocked_key *key)
 {
-    if (key->kind == AWAITED_STREAM)
+    if (key->kind == BLOCKED_ON_STREAM)
         node_wake_readers(node, key);
     else
-        node_wanted_changed(node, key);
+        node_leader_queue_changed(node, key);
 }
 
 void node_key_changed(struct node *node, uint32_t database, const struct kv_argument *name)
 {
-    if (!node_awaits_keys(node))
+    if (!node_has_blocked_keys(node))
         return;
     const uint64_t hash = hash_of(node, database, name);
-    for (struct awaited_key *key = first_at(&node->awaited, hash); key != NULL; key = key->next)
+    for (struct blocked_key *key = first_at(&node->blocked_keys, hash); key != NULL;
+         key = key->next)
         if (has_name(key, hash, database, name))
-            tell(node, key);
+            notify(node, key);
 }
 
 void node_all_keys_changed(struct node *node)
 {
-    const struct awaited_keys *keys = &node->awaited;
+    const struct blocked_keys *keys = &node->blocked_keys;
 
     for (uint32_t i = 0; i < keys->capacity; i++)
-        for (struct awaited_key *key = keys->buckets[i]; key != NULL; key = key->next)
-            tell(node, key);
+        for (struct blocked_key *key = keys->buckets[i]; key != NULL; key = key->next)
+            notify(node, key);
 }

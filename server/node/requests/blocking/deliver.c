@@ -20,24 +20,25 @@ struct taken {
     uint8_t (*scores)[8];
 };
 
-static void read_taken(const struct buffer *answer, bool is_sorted, struct taken *taken)
+static void read_taken(const struct buffer *reply, bool is_sorted, struct taken *taken)
 {
-    const size_t most = answer->size / FORWARD_CODEC_ELEMENT_SIZE;
-    struct kv_reply piece;
+    const size_t most = reply->size / FORWARD_CODEC_ELEMENT_SIZE;
+    struct kv_reply element;
 
     taken->arguments = calloc(most, sizeof *taken->arguments);
     taken->scores = calloc(most, sizeof *taken->scores);
     if (taken->arguments == NULL || taken->scores == NULL)
         abort();
-    for (size_t at = 0; at < answer->size;) {
-        at += answer_piece(buffer_front(answer) + at, answer->size - at, &piece);
+    for (size_t at = 0; at < reply->size;) {
+        at += answer_piece(buffer_front(reply) + at, reply->size - at, &element);
         uint32_t i = taken->count;
-        if (piece.type == KV_REPLY_BYTES) {
+        if (element.type == KV_REPLY_BYTES) {
             taken->arguments[i + (is_sorted && i > 0)] =
-                (struct kv_argument){ piece.bytes, piece.size };
+                (struct kv_argument){ element.bytes, element.size };
             taken->count++;
-        } else if (piece.type == KV_REPLY_SCORE) { /* it comes after its member, and goes before */
-            store_u64(taken->scores[i], (uint64_t)piece.number);
+        } else if (element.type ==
+                   KV_REPLY_SCORE) { /* it comes after its member, and goes before */
+            store_u64(taken->scores[i], (uint64_t)element.number);
             taken->arguments[i - 1] = (struct kv_argument){ taken->scores[i], 8 };
             taken->count++;
         }
@@ -48,17 +49,18 @@ static void read_taken(const struct buffer *answer, bool is_sorted, struct taken
  * hear. */
 static void add_first(struct node *node, const struct kv_op *op)
 {
-    struct list_link *first = node->waits.untold.next;
+    struct list_link *first = node->blocking.unsent.next;
 
-    if (first != &node->waits.untold && !CONTAINER_OF(first, struct wait, in_list)->is_known &&
-        CONTAINER_OF(first, struct wait, in_list)->sent > 0)
+    if (first != &node->blocking.unsent &&
+        !CONTAINER_OF(first, struct blocked_client, in_list)->is_registered &&
+        CONTAINER_OF(first, struct blocked_client, in_list)->sent > 0)
         first = first->next;
-    const bool is_last = first == &node->waits.untold;
-    struct wait *wait = blocked_add(node, op);
+    const bool is_last = first == &node->blocking.unsent;
+    struct blocked_client *blocked = blocked_add(node, op);
     if (is_last)
         return;
-    list_remove(&wait->in_list);
-    list_append(first, &wait->in_list);
+    list_remove(&blocked->in_list);
+    list_append(first, &blocked->in_list);
 }
 
 static void add_argument(struct buffer *arguments, const struct kv_argument *argument)
@@ -73,7 +75,7 @@ static void put_part_back(struct node *node, const struct kv_op *popped, const s
                           uint32_t begin, uint32_t end)
 {
     const bool is_sorted = popped->opcode == KV_OP_ZMPOP;
-    const int64_t expires_unix_ms = node->waits.expires_unix_ms;
+    const int64_t expires_unix_ms = node->blocking.expires_unix_ms;
     struct buffer arguments = { 0 };
 
     add_argument(&arguments, &taken->arguments[0]);
@@ -102,7 +104,7 @@ static void put_back(struct node *node, const struct kv_record *record)
 
     if (popped.opcode != KV_OP_LMPOP && !is_sorted)
         return;
-    read_taken(&node->waits.answer, is_sorted, &taken);
+    read_taken(&node->blocking.reply, is_sorted, &taken);
     for (uint32_t begin = 1, end = 1; begin < taken.count; begin = end) {
         for (size_t size = 0; end < taken.count && size < PUT_BACK_BYTES;) {
             end += is_sorted ? 2 : 1;
@@ -116,34 +118,33 @@ static void put_back(struct node *node, const struct kv_record *record)
 }
 
 /* A call for a wait of this node was applied. Its answer begins with `first`; see struct hearing. */
-static void take_answer(struct node *node, const struct kv_record *record,
-                        const struct kv_reply *first)
+static void deliver(struct node *node, const struct kv_record *record, const struct kv_reply *first)
 {
     const bool is_error = first->type == KV_REPLY_ERROR;
-    struct wait *wait = blocked_find(&node->waits, record->sequence);
+    struct blocked_client *blocked = blocked_find(&node->blocking, record->sequence);
 
-    if (wait != NULL && wait->client != NULL) {
-        blocked_reply(wait, is_error ? first : NULL, NULL);
-    } else if (wait != NULL && wait->end != WAIT_LEFT) {
+    if (blocked != NULL && blocked->client != NULL) {
+        blocked_reply(blocked, is_error ? first : NULL, NULL);
+    } else if (blocked != NULL && blocked->end != BLOCKED_LEFT) {
         if (is_error)
             blocked_log_lost_element(node, "its key has a value of another type by now");
     } else if (!is_error) {
         put_back(node, record);
     }
-    if (wait != NULL)
-        blocked_drop(node, wait);
+    if (blocked != NULL)
+        blocked_drop(node, blocked);
 }
 
-static void keep_piece(void *context, const struct kv_reply *piece)
+static void keep_element(void *context, const struct kv_reply *element)
 {
-    answer_put(context, piece);
+    answer_put(context, element);
 }
 
-static void keep_number(void *context, const struct kv_reply *answer)
+static void keep_number(void *context, const struct kv_reply *reply)
 {
     int64_t *number = context;
 
-    *number = answer->type == KV_REPLY_NUMBER ? answer->number : 0;
+    *number = reply->type == KV_REPLY_NUMBER ? reply->number : 0;
 }
 
 /* Of the key that the call takes from: the first one that exists. */
@@ -178,8 +179,8 @@ static bool is_wrong_source(const struct node *node, const struct kv_record *rec
     struct kv_argument from = { 0 };
     size_t offset = 0;
 
-    if (move.opcode != KV_OP_LMOVE || (record->sequence & WAIT_MINDS_TYPE) != 0)
-        return (record->sequence & WAIT_MINDS_TYPE) == 0;
+    if (move.opcode != KV_OP_LMOVE || (record->sequence & BLOCKED_FAILS_ON_WRONG_TYPE) != 0)
+        return (record->sequence & BLOCKED_FAILS_ON_WRONG_TYPE) == 0;
     (void)kv_op_next(&move, &offset, &from);
     kv_op_add(&length, from.bytes, from.size);
     kv_ask(node->kv, &length, 0, &listener);
@@ -187,61 +188,62 @@ static bool is_wrong_source(const struct node *node, const struct kv_record *rec
 }
 
 /* Passes on an answer that has elements. A null or an error is one piece, and may not end the wait. */
-struct hearing {
+struct filter {
     struct kv_listener to; /* the client, or `waits->answer` if that has gone; or none */
     struct kv_reply first;
     bool has_begun;
 };
 
-static bool is_null(const struct kv_reply *piece)
+static bool is_null(const struct kv_reply *element)
 {
-    return piece->type == KV_REPLY_NULL || piece->type == KV_REPLY_NULL_ARRAY;
+    return element->type == KV_REPLY_NULL || element->type == KV_REPLY_NULL_ARRAY;
 }
 
-static void pass_on(void *context, const struct kv_reply *piece)
+static void pass_on(void *context, const struct kv_reply *element)
 {
-    struct hearing *hearing = context;
+    struct filter *filter = context;
 
-    if (!hearing->has_begun) {
-        hearing->has_begun = true;
-        hearing->first = *piece;
-        if (is_null(piece) || piece->type == KV_REPLY_ERROR)
-            hearing->to.tell = NULL;
+    if (!filter->has_begun) {
+        filter->has_begun = true;
+        filter->first = *element;
+        if (is_null(element) || element->type == KV_REPLY_ERROR)
+            filter->to.tell = NULL;
     }
-    if (hearing->to.tell != NULL)
-        hearing->to.tell(hearing->to.context, piece);
+    if (filter->to.tell != NULL)
+        filter->to.tell(filter->to.context, element);
 }
 
-bool node_apply_wait(struct node *node, const struct kv_record *record)
+bool node_apply_pop(struct node *node, const struct kv_record *record)
 {
-    struct node_waits *waits = &node->waits;
+    struct node_blocking *blocking = &node->blocking;
 
     if (!record->has_identity)
         return false;
-    struct waiter *waiter = node_wanted_find(node, record);
-    const bool is_ours = record->client == waits->home && waits->home != 0;
-    if (waiter == NULL)
-        node_wanted_forgotten(node, record);
-    if (waiter == NULL && !is_ours)
+    struct registration *registration = node_leader_queue_find(node, record);
+    const bool is_ours = record->client == blocking->origin && blocking->origin != 0;
+    if (registration == NULL)
+        node_leader_queue_forgotten(node, record);
+    if (registration == NULL && !is_ours)
         return false;
-    const struct wait *wait = is_ours ? blocked_find(waits, record->sequence) : NULL;
-    struct hearing hearing = { .has_begun = false };
-    if (is_ours && (wait == NULL || wait->client == NULL)) {
-        waits->expires_unix_ms = expiry_of(node, record);
-        hearing.to = (struct kv_listener){ .tell = keep_piece, .context = &waits->answer };
-    } else if (is_ours && !wait->noreply) {
-        hearing.to = client_listener(wait->client);
+    const struct blocked_client *blocked =
+        is_ours ? blocked_find(blocking, record->sequence) : NULL;
+    struct filter filter = { .has_begun = false };
+    if (is_ours && (blocked == NULL || blocked->client == NULL)) {
+        blocking->expires_unix_ms = expiry_of(node, record);
+        filter.to = (struct kv_listener){ .tell = keep_element, .context = &blocking->reply };
+    } else if (is_ours && !blocked->noreply) {
+        filter.to = client_listener(blocked->client);
     }
-    kv_apply(node->kv, record, &(struct kv_listener){ .tell = pass_on, .context = &hearing });
-    const struct kv_reply *first = &hearing.first;
+    kv_apply(node->kv, record, &(struct kv_listener){ .tell = pass_on, .context = &filter });
+    const struct kv_reply *first = &filter.first;
     const bool is_nothing =
         is_null(first) || (first->type == KV_REPLY_ERROR && first->error == KV_WRONG_TYPE &&
                            is_wrong_source(node, record));
-    if (waiter != NULL)
-        node_wanted_applied(node, waiter, !is_nothing);
+    if (registration != NULL)
+        node_leader_queue_applied(node, registration, !is_nothing);
     if (is_ours && !is_nothing)
-        take_answer(node, record, first);
-    buffer_take(&waits->answer, waits->answer.size);
-    buffer_let_go(&waits->answer);
+        deliver(node, record, first);
+    buffer_take(&blocking->reply, blocking->reply.size);
+    buffer_let_go(&blocking->reply);
     return true;
 }

@@ -36,40 +36,46 @@
 #include "server/peer/peer.h"
 
 struct node;
-struct waiter;
+struct registration;
 
 /* Each connected node, and this one. */
-#define WANTED_HOMES_MAX (PEERS_LINKS_MAX + 1)
+#define ORIGINS_MAX (PEERS_LINKS_MAX + 1)
 
 /* Whether a node can deliver elements; if not, why it is passed over. */
-enum wanted_state { WANTED_ABLE, WANTED_SILENT, WANTED_FULL, WANTED_LATE, WANTED_NEEDS_SNAPSHOT };
+enum origin_state {
+    ORIGIN_CAN_DELIVER,
+    ORIGIN_SILENT,
+    ORIGIN_FULL,
+    ORIGIN_LATE,
+    ORIGIN_NEEDS_SNAPSHOT
+};
 
 /* How soon a follower gets what has committed. One entry at a time is watched. */
-struct wanted_pace {
+struct follower_pace {
     uint32_t node;
     uint64_t index, committed_ns;
     bool is_late; /* with this entry, or with the one before */
 };
 
 /* A process with clients that wait. */
-struct wanted_home {
+struct origin {
     uint32_t node;
-    uint64_t identity;       /* 0: not used */
-    struct waiter **waiters; /* by place: see WAIT_PLACE */
+    uint64_t identity;                   /* 0: not used */
+    struct registration **registrations; /* by place: see BLOCKED_SLOT */
     uint32_t capacity;
     struct buffer op;             /* the first parts of the next wait's, */
-    uint64_t call_of;             /* which has this number */
+    uint64_t op_number;           /* which has this number */
     uint64_t newest, newest_rank; /* the highest number of its waits so far, and that one's turn */
-    enum wanted_state state;
+    enum origin_state state;
     bool is_asked;  /* it is to be told our last entry, */
     uint64_t batch; /* once this batch is in the log */
 };
 
-struct node_wanted {
-    struct wanted_home homes[WANTED_HOMES_MAX];
-    struct wanted_pace paces[RAFT_PEERS_MAX]; /* in the order of Raft's peers */
-    struct list_link changed;                 /* keys that may have elements */
-    struct list_link fresh;                   /* waits whose keys were not looked at yet */
+struct node_leader_queue {
+    struct origin origins[ORIGINS_MAX];
+    struct follower_pace paces[RAFT_PEERS_MAX]; /* in the order of Raft's peers */
+    struct list_link changed;                   /* keys that may have elements */
+    struct list_link fresh;                     /* waits whose keys were not looked at yet */
     struct list_link returning; /* waits that put something back, in the order for the log */
     struct list_link ended;     /* their nodes are to be told */
     uint64_t ticket_seen;       /* the newest confirmed read round that these were compared with */
@@ -77,26 +83,29 @@ struct node_wanted {
     bool has_served; /* another node's client: that node must learn that the entry has committed */
 };
 
-void node_wanted_init(struct node_wanted *wanted);
+void node_leader_queue_init(struct node_leader_queue *queue);
 /* Forgets all, because the term is over, or the process ends. */
-void node_forget_wanted(struct node *node);
-void node_wanted_lost(struct node *node, uint32_t peer);
+void node_leader_queue_clear(struct node *node);
+void node_leader_queue_lost(struct node *node, uint32_t peer);
 /* Handles a message to the leader. */
-void node_wanted_take(struct node *node, uint32_t from, const struct peer_wait *message);
+void node_leader_queue_on_message(struct node *node, uint32_t from,
+                                  const struct peer_block *message);
 /* Call it after a command has joined the turn's batch, or the scripts' part of it. Adds the calls of those who wait for what it
  * brings. */
-void node_serve_behind(struct node *node, const struct kv_op *op);
+void node_wake_after(struct node *node, const struct kv_op *op);
 /* Call it once a turn, before the batch is proposed. */
-void node_wanted_turn(struct node *node);
-uint64_t node_wanted_deadline_ns(const struct node *node); /* 0: none */
+void node_leader_queue_turn(struct node *node);
+uint64_t node_leader_queue_deadline_ns(const struct node *node); /* 0: none */
 /* Call it before the turn's batch is dropped. */
-void node_wanted_dropped(struct node *node);
+void node_leader_queue_dropped(struct node *node);
 /* For blocked_keys.c. */
-void node_wanted_changed(struct node *node, struct awaited_key *key);
+void node_leader_queue_changed(struct node *node, struct blocked_key *key);
 /* The wait for which this leader has logged the command; NULL: none. */
-struct waiter *node_wanted_find(const struct node *node, const struct kv_record *record);
+struct registration *node_leader_queue_find(const struct node *node,
+                                            const struct kv_record *record);
 /* Call it when that command is applied. `has_taken`: the wait is over. */
-void node_wanted_applied(struct node *node, struct waiter *waiter, bool has_taken);
-/* Call it when a command is applied for which node_wanted_find() has no wait. The leader may have
+void node_leader_queue_applied(struct node *node, struct registration *registration,
+                               bool has_taken);
+/* Call it when a command is applied for which node_leader_queue_find() has no wait. The leader may have
  * forgotten one, and others may wait for their turn behind it. */
-void node_wanted_forgotten(struct node *node, const struct kv_record *record);
+void node_leader_queue_forgotten(struct node *node, const struct kv_record *record);

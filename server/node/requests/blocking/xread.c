@@ -10,35 +10,35 @@
 /* One of the keys that a client waits for. */
 struct reader {
     struct list_link in_list; /* `readers` of its key, or `woken` */
-    struct awaited_key *key;
-    struct wait *wait;
+    struct blocked_key *key;
+    struct blocked_client *blocked;
     uint8_t after[ID_SIZE];
 };
 
 /* -- Reading ----------------------------------------------------------------------------------- */
 
 /* Passes an answer on, unless it says that there is nothing. */
-struct hearing {
+struct filter {
     struct kv_listener to; /* none: the client wants no answer */
     struct buffer ids;     /* those after which the client wants to read on */
-    uint64_t told;         /* bytes */
+    uint64_t reply_bytes;  /* bytes */
     bool is_again, has_begun, is_nothing;
 };
 
 /* A client that waits does not mind if a key has got a value of another type. */
-static void hear(void *context, const struct kv_reply *answer)
+static void on_reply(void *context, const struct kv_reply *reply)
 {
-    struct hearing *hearing = context;
+    struct filter *filter = context;
 
-    if (!hearing->has_begun)
-        hearing->is_nothing =
-            answer->type == KV_REPLY_ARRAY || (hearing->is_again && answer->type == KV_REPLY_ERROR);
-    hearing->has_begun = true;
-    hearing->told += answer->size;
-    if (!hearing->is_nothing && hearing->to.tell != NULL)
-        hearing->to.tell(hearing->to.context, answer);
-    if (hearing->is_nothing && answer->type == KV_REPLY_BYTES) {
-        buffer_must_add(&hearing->ids, answer->bytes, answer->size);
+    if (!filter->has_begun)
+        filter->is_nothing =
+            reply->type == KV_REPLY_ARRAY || (filter->is_again && reply->type == KV_REPLY_ERROR);
+    filter->has_begun = true;
+    filter->reply_bytes += reply->size;
+    if (!filter->is_nothing && filter->to.tell != NULL)
+        filter->to.tell(filter->to.context, reply);
+    if (filter->is_nothing && reply->type == KV_REPLY_BYTES) {
+        buffer_must_add(&filter->ids, reply->bytes, reply->size);
     }
 }
 
@@ -51,79 +51,79 @@ struct request node_first_xread(const struct node *node, const struct request *r
 
     read.type = REQUEST_OP;
     read.op.options |= KV_OR_IDS;
-    read.op.numbers[1] = (int64_t)node_wait_due_ns(node, request);
+    read.op.numbers[1] = (int64_t)node_block_due_ns(node, request);
     return read;
 }
 
 static void begin(struct node *node, const struct pending_request *pending, const struct kv_op *op,
                   const uint8_t *ids)
 {
-    struct wait *wait =
-        node_begin_wait(node, pending->client, op, pending->noreply, (uint64_t)op->numbers[1]);
+    struct blocked_client *blocked =
+        node_block_client(node, pending->client, op, pending->noreply, (uint64_t)op->numbers[1]);
     const struct kv_argument no_group = { (const uint8_t *)"", 0 };
     struct kv_argument name, id;
     size_t offset = 0;
 
-    list_remove(&wait->in_list);
-    wait->readers = calloc(wait->keys, sizeof *wait->readers);
-    if (wait->readers == NULL)
+    list_remove(&blocked->in_list);
+    blocked->readers = calloc(blocked->keys, sizeof *blocked->readers);
+    if (blocked->readers == NULL)
         abort();
-    for (uint32_t i = 0; i < wait->keys; i++) {
-        struct reader *reader = &wait->readers[i];
+    for (uint32_t i = 0; i < blocked->keys; i++) {
+        struct reader *reader = &blocked->readers[i];
         (void)(kv_op_next(op, &offset, &name) && kv_op_next(op, &offset, &id));
-        reader->wait = wait;
+        reader->blocked = blocked;
         const uint32_t database = kv_is_changes(&name) ? 0 : op->database;
-        reader->key = awaited_hold(node, AWAITED_STREAM, database, &name, &no_group);
+        reader->key = blocked_key_ref(node, BLOCKED_ON_STREAM, database, &name, &no_group);
         memcpy(reader->after, ids + (size_t)i * ID_SIZE, ID_SIZE);
         list_append(&reader->key->readers, &reader->in_list);
     }
     if (node->phase != NODE_RUNNING)
-        node_end_waits(node);
+        node_unblock_all(node);
 }
 
-bool node_ask_or_wait(struct node *node, const struct pending_request *pending,
-                      const struct kv_op *op, uint64_t clock_ms)
+bool node_xread_or_block(struct node *node, const struct pending_request *pending,
+                         const struct kv_op *op, uint64_t clock_ms)
 {
-    struct hearing hearing = { .is_again = false };
-    const struct kv_listener listener = { .tell = hear, .context = &hearing };
+    struct filter filter = { .is_again = false };
+    const struct kv_listener listener = { .tell = on_reply, .context = &filter };
 
     if (!pending->noreply)
-        hearing.to = client_listener(pending->client);
+        filter.to = client_listener(pending->client);
     kv_ask(node->kv, op, clock_ms, &listener);
-    const bool waits = hearing.is_nothing && !client_is_gone(pending->client);
-    if (waits)
-        begin(node, pending, op, buffer_front(&hearing.ids));
-    buffer_release(&hearing.ids);
-    return !waits;
+    const bool blocks = filter.is_nothing && !client_is_gone(pending->client);
+    if (blocks)
+        begin(node, pending, op, buffer_front(&filter.ids));
+    buffer_release(&filter.ids);
+    return !blocks;
 }
 
-void node_drop_readers(struct node *node, struct wait *wait)
+void node_drop_readers(struct node *node, struct blocked_client *blocked)
 {
-    for (uint32_t i = 0; wait->readers != NULL && i < wait->keys; i++) {
-        list_remove(&wait->readers[i].in_list);
-        awaited_let_go(node, wait->readers[i].key);
+    for (uint32_t i = 0; blocked->readers != NULL && i < blocked->keys; i++) {
+        list_remove(&blocked->readers[i].in_list);
+        blocked_key_unref(node, blocked->readers[i].key);
     }
-    free(wait->readers);
+    free(blocked->readers);
 }
 
 /* -- Waking ------------------------------------------------------------------------------------ */
 
-void node_wake_readers(struct node *node, struct awaited_key *key)
+void node_wake_readers(struct node *node, struct blocked_key *key)
 {
-    list_move(&key->readers, &node->waits.woken);
+    list_move(&key->readers, &node->blocking.woken);
 }
 
 /* Reads this key alone: others may have values of another type. Returns how much was told. */
 static uint64_t read_again(struct node *node, const struct reader *reader)
 {
-    struct wait *wait = reader->wait;
-    struct hearing hearing = { .is_again = true };
-    const struct kv_listener listener = { .tell = hear, .context = &hearing };
+    struct blocked_client *blocked = reader->blocked;
+    struct filter filter = { .is_again = true };
+    const struct kv_listener listener = { .tell = on_reply, .context = &filter };
     struct kv_op op;
 
-    if (!wait->noreply)
-        hearing.to = client_listener(wait->client);
-    kv_op_read(wait->op, wait->size, &op);
+    if (!blocked->noreply)
+        filter.to = client_listener(blocked->client);
+    kv_op_read(blocked->op, blocked->size, &op);
     op.count = 0;
     op.arguments = NULL;
     op.arguments_size = 0;
@@ -131,23 +131,23 @@ static uint64_t read_again(struct node *node, const struct reader *reader)
     kv_op_add(&op, reader->after, ID_SIZE);
     node_ask_for_less(node, &op);
     kv_ask(node->kv, &op, log_clock_ms(&node->clock, node->now_ns), &listener);
-    buffer_release(&hearing.ids);
-    if (!hearing.is_nothing)
-        node_complete_wait(node, wait);
-    return hearing.told;
+    buffer_release(&filter.ids);
+    if (!filter.is_nothing)
+        node_complete_blocked(node, blocked);
+    return filter.reply_bytes;
 }
 
 void node_readers_turn(struct node *node)
 {
-    struct list_link *woken = &node->waits.woken;
-    uint64_t told = 0;
+    struct list_link *woken = &node->blocking.woken;
+    uint64_t reply_bytes = 0;
 
-    for (uint32_t i = 0; i < READERS_WOKEN_MAX && told < READERS_BYTES_MAX; i++) {
+    for (uint32_t i = 0; i < READERS_WOKEN_MAX && reply_bytes < READERS_BYTES_MAX; i++) {
         if (list_is_empty(woken))
             return;
         struct reader *reader = CONTAINER_OF(woken->next, struct reader, in_list);
         list_remove(&reader->in_list);
         list_append(&reader->key->readers, &reader->in_list);
-        told += read_again(node, reader);
+        reply_bytes += read_again(node, reader);
     }
 }

@@ -12,7 +12,7 @@
 #include "server/node/requests/pending_list.h"
 
 struct node;
-struct wait;
+struct blocked_client;
 
 /* So many clients are read for in a turn, and as many bytes told. */
 #define READERS_WOKEN_MAX 256u
@@ -22,13 +22,13 @@ struct wait;
 struct request node_first_xread(const struct node *node, const struct request *request);
 /* The same for the call that node_take_reader() has made. Returns false if the client waits from now
  * on, and is not to be completed. */
-bool node_ask_or_wait(struct node *node, const struct pending_request *pending,
-                      const struct kv_op *op, uint64_t clock_ms);
-static inline bool node_may_wait(const struct kv_op *op)
+bool node_xread_or_block(struct node *node, const struct pending_request *pending,
+                         const struct kv_op *op, uint64_t clock_ms);
+static inline bool node_may_block(const struct kv_op *op)
 {
     return op->opcode == KV_OP_XREAD && (op->options & KV_OR_IDS) != 0;
 }
-void node_wake_readers(struct node *node, struct awaited_key *key);
-void node_drop_readers(struct node *node, struct wait *wait);
+void node_wake_readers(struct node *node, struct blocked_key *key);
+void node_drop_readers(struct node *node, struct blocked_client *blocked);
 /* Call it once a turn, when the turn's entries are applied. */
 void node_readers_turn(struct node *node);

@@ -2,7 +2,7 @@
  * has the log, which tells it, and its own store has the answers.
  *
  * A forwarded write has an identity in the log (kv/op/record.h): `client` is the number of its stream
- * on the wire (stream.h), `sequence` its place in the stream, from 0. The leader takes the requests
+ * on the wire (channel.h), `sequence` its place in the stream, from 0. The leader takes the requests
  * of a stream in their order, and only in the term in which it was opened (receiver.h). So:
  *
  *   - a write has taken effect exactly if this node applies a command with its identity, in an
@@ -44,26 +44,26 @@ struct node;
 #define NODE_DOUBT_MS 5000u
 /* Answers that are kept. Beyond this, only short ones are, such as OK or a number, so that the long
  * answers of one client do not cost others theirs. Of the rest, only the outcome is known. */
-#define LANE_KEPT_BYTES_MAX (8u << 20)
-#define LANE_SHORT_BYTES_MAX 256u
+#define QUEUE_KEPT_BYTES_MAX (8u << 20)
+#define QUEUE_SHORT_BYTES_MAX 256u
 
 /* If the command, at `place` (from 0) in the entry at `pos`, is a request that this node has
  * forwarded and not answered, or had taken as the leader (step_down.h): applies it, keeps the answer,
  * and returns true. */
-bool node_apply_forwarded(struct node *node, struct raft_pos pos, uint32_t place,
+bool node_apply_forwarded(struct node *node, struct raft_pos pos, uint32_t position,
                           const struct kv_record *record);
 /* Whether the lane has requests that may have been taken by a leader whose stream is closed. */
-bool node_lane_is_doubted(const struct node_lane *lane);
+bool forward_queue_is_in_doubt(const struct forward_queue *queue);
 /* Whether all requests that the log has not shown will never take effect. */
-bool node_lane_is_decided(const struct node *node, const struct node_lane *lane);
+bool forward_queue_is_decided(const struct node *node, const struct forward_queue *queue);
 /* Call it when the stream of the lane was closed, and then once a turn: answers or releases the
  * doubted requests whose outcome is known. */
-void node_settle_lane(struct node *node, struct node_lane *lane);
+void node_settle_queue(struct node *node, struct forward_queue *queue);
 /* When those that are still doubted are given up. */
-uint64_t node_doubt_ends_ns(const struct node *node, const struct node_lane *lane);
+uint64_t node_doubt_ends_ns(const struct node *node, const struct forward_queue *queue);
 /* Answers all doubted requests: what is not known by now is unknown. */
-void node_give_up_doubted(struct node *node, struct node_lane *lane);
+void node_give_up_in_doubt(struct node *node, struct forward_queue *queue);
 /* Refuses the first request of the lane, which never takes effect. */
-void node_refuse_first(struct node *node, struct node_lane *lane);
+void node_refuse_first(struct node *node, struct forward_queue *queue);
 /* Call it when a snapshot has replaced the store. */
-void node_miss_entries(struct node *node);
+void node_forward_on_snapshot(struct node *node);

@@ -3,72 +3,72 @@
 #include <assert.h>
 #include <stdlib.h>
 
-struct node_forwarded *node_lane_at(const struct node_lane *lane, uint64_t number)
+struct node_forwarded *forward_queue_at(const struct forward_queue *queue, uint64_t number)
 {
-    return &lane->waiting[number % lane->capacity];
+    return &queue->items[number % queue->capacity];
 }
 
-bool node_lane_is_empty(const struct node_lane *lane)
+bool forward_queue_is_empty(const struct forward_queue *queue)
 {
-    return lane->first == lane->last;
+    return queue->first == queue->last;
 }
 
-static void grow(struct node_lane *lane)
+static void grow(struct forward_queue *queue)
 {
-    uint32_t capacity = lane->capacity == 0 ? 64 : 2 * lane->capacity;
-    struct node_forwarded *waiting = calloc(capacity, sizeof *waiting);
+    uint32_t capacity = queue->capacity == 0 ? 64 : 2 * queue->capacity;
+    struct node_forwarded *items = calloc(capacity, sizeof *items);
 
-    if (waiting == NULL)
+    if (items == NULL)
         abort();
-    for (uint64_t i = lane->first; i != lane->last; i++)
-        waiting[i % capacity] = *node_lane_at(lane, i);
-    free(lane->waiting);
-    lane->waiting = waiting;
-    lane->capacity = capacity;
+    for (uint64_t i = queue->first; i != queue->last; i++)
+        items[i % capacity] = *forward_queue_at(queue, i);
+    free(queue->items);
+    queue->items = items;
+    queue->capacity = capacity;
 }
 
-void node_lane_push(struct node_lane *lane, const struct node_forwarded *forwarded)
+void forward_queue_push(struct forward_queue *queue, const struct node_forwarded *forwarded)
 {
-    if (lane->last - lane->first == lane->capacity)
-        grow(lane);
-    *node_lane_at(lane, lane->last++) = *forwarded;
+    if (queue->last - queue->first == queue->capacity)
+        grow(queue);
+    *forward_queue_at(queue, queue->last++) = *forwarded;
 }
 
-struct node_forwarded node_lane_pop(struct node_lane *lane)
+struct node_forwarded forward_queue_pop(struct forward_queue *queue)
 {
-    const struct node_forwarded first = *node_lane_at(lane, lane->first);
+    const struct node_forwarded first = *forward_queue_at(queue, queue->first);
 
-    buffer_take(&lane->requests, first.size);
-    buffer_let_go(&lane->requests);
-    buffer_take(&lane->kept, first.kept);
-    buffer_let_go(&lane->kept);
-    lane->sent -= first.size < lane->sent ? first.size : lane->sent;
-    if (lane->first < lane->seen)
-        lane->seen_bytes -= first.size;
-    lane->first++;
-    if (lane->seen < lane->first)
-        lane->seen = lane->first;
+    buffer_take(&queue->requests, first.size);
+    buffer_let_go(&queue->requests);
+    buffer_take(&queue->kept, first.kept);
+    buffer_let_go(&queue->kept);
+    queue->sent -= first.size < queue->sent ? first.size : queue->sent;
+    if (queue->first < queue->seen)
+        queue->seen_bytes -= first.size;
+    queue->first++;
+    if (queue->seen < queue->first)
+        queue->seen = queue->first;
     return first;
 }
 
-void node_lane_defer(struct node_lane *lane)
+void forward_queue_defer(struct forward_queue *queue)
 {
-    struct node_forwarded first = *node_lane_at(lane, lane->first);
+    struct node_forwarded first = *forward_queue_at(queue, queue->first);
 
-    buffer_must_reserve(&lane->requests, first.size); /* first, since it may move the front */
-    buffer_add(&lane->requests, buffer_front(&lane->requests), first.size);
-    (void)node_lane_pop(lane);
+    buffer_must_reserve(&queue->requests, first.size); /* first, since it may move the front */
+    buffer_add(&queue->requests, buffer_front(&queue->requests), first.size);
+    (void)forward_queue_pop(queue);
     first.kept = 0;
     first.outcome = FORWARDED_OPEN;
-    node_lane_push(lane, &first);
+    forward_queue_push(queue, &first);
 }
 
-uint64_t node_lane_sent(const struct node_lane *lane)
+uint64_t forward_queue_sent(const struct forward_queue *queue)
 {
-    uint64_t number = lane->first;
+    uint64_t number = queue->first;
 
-    for (size_t left = lane->sent; number != lane->last; number++) {
-        uint32_t size = node_lane_at(lane, number)->size;
+    for (size_t left = queue->sent; number != queue->last; number++) {
+        uint32_t size = forward_queue_at(queue, number)->size;
         if (size > left)
             break;
         left -= size;
@@ -76,42 +76,42 @@ uint64_t node_lane_sent(const struct node_lane *lane)
     return number;
 }
 
-static bool has_gone(const struct node_lane *lane, uint64_t end)
+static bool has_gone(const struct forward_queue *queue, uint64_t end)
 {
-    for (uint64_t i = lane->first; i < end; i++)
-        if (client_is_gone(node_lane_at(lane, i)->client))
+    for (uint64_t i = queue->first; i < end; i++)
+        if (client_is_gone(forward_queue_at(queue, i)->client))
             return true;
     return false;
 }
 
-void node_lane_drop_gone(struct node_lane *lane, uint64_t end)
+void forward_queue_drop_gone(struct forward_queue *queue, uint64_t end)
 {
     static const struct reply none = { .type = REPLY_DONE };
-    struct buffer before = lane->requests;
-    uint64_t last = lane->first;
+    struct buffer before = queue->requests;
+    uint64_t last = queue->first;
 
-    assert(!lane->is_open);
-    if (!has_gone(lane, end))
+    assert(!queue->is_open);
+    if (!has_gone(queue, end))
         return;
-    lane->requests = (struct buffer){ 0 };
-    for (uint64_t i = lane->first; i != lane->last; i++) {
-        const struct node_forwarded forwarded = *node_lane_at(lane, i);
+    queue->requests = (struct buffer){ 0 };
+    for (uint64_t i = queue->first; i != queue->last; i++) {
+        const struct node_forwarded forwarded = *forward_queue_at(queue, i);
         if (i < end && client_is_gone(forwarded.client)) {
             client_complete(forwarded.client, true, &none);
         } else {
-            buffer_must_add(&lane->requests, buffer_front(&before), forwarded.size);
-            *node_lane_at(lane, last++) = forwarded;
+            buffer_must_add(&queue->requests, buffer_front(&before), forwarded.size);
+            *forward_queue_at(queue, last++) = forwarded;
         }
         buffer_take(&before, forwarded.size);
     }
-    lane->last = last;
+    queue->last = last;
     buffer_release(&before);
 }
 
-void node_lane_release(struct node_lane *lane)
+void forward_queue_release(struct forward_queue *queue)
 {
-    free(lane->waiting);
-    buffer_release(&lane->requests);
-    buffer_release(&lane->answers);
-    buffer_release(&lane->kept);
+    free(queue->items);
+    buffer_release(&queue->requests);
+    buffer_release(&queue->replies);
+    buffer_release(&queue->kept);
 }

@@ -2,54 +2,54 @@
 
 #include "server/node/state.h"
 
-bool node_takes_streams(const struct node *node, uint32_t peer)
+bool node_takes_channels(const struct node *node, uint32_t peer)
 {
     if (peer == node->self->id)
         return node->raft.role == RAFT_LEADER;
     return peer != RAFT_NODE_NONE && peers_is_up(node->peers, peer);
 }
 
-size_t node_stream_room(const struct node *node, uint32_t peer)
+size_t node_channel_room(const struct node *node, uint32_t peer)
 {
     if (peer == node->self->id)
-        return PEER_STREAM_BYTES_MAX; /* also after it has stopped leading, for the last answers */
-    return node_takes_streams(node, peer) ? peers_stream_room(node->peers, peer) : 0;
+        return PEER_CHANNEL_BYTES_MAX; /* also after it has stopped leading, for the last answers */
+    return node_takes_channels(node, peer) ? peers_channel_room(node->peers, peer) : 0;
 }
 
-void node_send_stream(struct node *node, uint32_t peer, const struct peer_stream *piece)
+void node_send_channel(struct node *node, uint32_t peer, const struct peer_channel *piece)
 {
     if (peer == node->self->id)
-        node_on_stream(node, peer, piece);
+        node_on_channel(node, peer, piece);
     else
-        peers_send_stream(node->peers, peer, piece);
+        peers_send_channel(node->peers, peer, piece);
 }
 
 /* -- Answers ----------------------------------------------------------------------------------- */
 
 /* Sends answers in pieces as large as the link accepts. */
-static size_t send_answers(void *context, const struct iovec *parts, int part_count)
+static size_t send_replies(void *context, const struct iovec *parts, int part_count)
 {
-    struct node_stream *stream = context;
+    struct node_channel *channel = context;
     size_t sent = 0;
 
     for (int i = 0; i < part_count; i++) {
         for (size_t at = 0; at < parts[i].iov_len;) {
             size_t size = parts[i].iov_len - at;
-            size_t room = stream->is_cut ? size : node_stream_room(stream->node, stream->from);
+            size_t room = channel->is_cut ? size : node_channel_room(channel->node, channel->from);
             size = size < room ? size : room;
-            size = size < PEER_STREAM_BYTES_MAX ? size : PEER_STREAM_BYTES_MAX;
+            size = size < PEER_CHANNEL_BYTES_MAX ? size : PEER_CHANNEL_BYTES_MAX;
             if (size == 0)
                 return sent;
-            const struct peer_stream piece = {
-                .number = stream->number,
-                .position = stream->answered,
+            const struct peer_channel piece = {
+                .number = channel->number,
+                .position = channel->replied,
                 .answers = true,
                 .size = (uint32_t)size,
                 .bytes = (const uint8_t *)parts[i].iov_base + at,
             };
-            stream->answered += size;
-            if (!stream->is_cut)
-                node_send_stream(stream->node, stream->from, &piece);
+            channel->replied += size;
+            if (!channel->is_cut)
+                node_send_channel(channel->node, channel->from, &piece);
             at += size;
             sent += size;
         }
@@ -58,66 +58,66 @@ static size_t send_answers(void *context, const struct iovec *parts, int part_co
 }
 
 /* The last frame. `last_index`: see receiver.h; 0: not asked for. */
-static void end_answers(struct node *node, const struct node_stream *stream, uint64_t taken,
+static void end_replies(struct node *node, const struct node_channel *channel, uint64_t taken,
                         uint64_t last_index)
 {
-    const struct peer_stream piece = {
-        .number = stream->number,
+    const struct peer_channel piece = {
+        .number = channel->number,
         .position = last_index,
         .answers = true,
         .taken = taken,
     };
 
-    node_send_stream(node, stream->from, &piece);
+    node_send_channel(node, channel->from, &piece);
 }
 
-static bool is_used(const struct node_stream *stream)
+static bool is_used(const struct node_channel *channel)
 {
-    return stream->client != NULL || stream->is_asked;
+    return channel->client != NULL || channel->is_asked;
 }
 
 static void on_end(void *context, uint64_t taken)
 {
-    struct node_stream *stream = context;
-    struct node *node = stream->node;
+    struct node_channel *channel = context;
+    struct node *node = channel->node;
 
-    stream->client = NULL;
-    stream->batch = node->waiting.batch_last;
-    node->stream_count -= !is_used(stream);
-    if (node->phase < NODE_STOPPED && !stream->is_cut && !stream->is_asked)
-        end_answers(node, stream, taken, 0);
+    channel->client = NULL;
+    channel->batch = node->pending.batch_last;
+    node->channel_count -= !is_used(channel);
+    if (node->phase < NODE_STOPPED && !channel->is_cut && !channel->is_asked)
+        end_replies(node, channel, taken, 0);
 }
 
 /* Whether all that was taken from the stream is in the log, or never will be. */
-static bool has_entered(const struct node *node, const struct node_stream *stream)
+static bool has_entered(const struct node *node, const struct node_channel *channel)
 {
-    return stream->client == NULL && !node_has_long_script(node) &&
-           (node->waiting.commands == 0 || node->waiting.batch_last > stream->batch);
+    return channel->client == NULL && !node_has_long_script(node) &&
+           (node->pending.commands == 0 || node->pending.batch_last > channel->batch);
 }
 
-void node_answer_ends(struct node *node)
+void node_report_last_entries(struct node *node)
 {
-    for (int i = 0; i < NODE_STREAMS_MAX && node->stream_count > 0; i++) {
-        struct node_stream *stream = &node->streams[i];
-        if (!stream->is_asked || !has_entered(node, stream))
+    for (int i = 0; i < NODE_CHANNELS_MAX && node->channel_count > 0; i++) {
+        struct node_channel *channel = &node->channels[i];
+        if (!channel->is_asked || !has_entered(node, channel))
             continue;
-        stream->is_asked = false;
-        node->stream_count -= !is_used(stream);
-        if (node->raft.role == RAFT_LEADER && node->raft.term == stream->term)
-            end_answers(node, stream, 0, node->raft.last_index);
+        channel->is_asked = false;
+        node->channel_count -= !is_used(channel);
+        if (node->raft.role == RAFT_LEADER && node->raft.term == channel->term)
+            end_replies(node, channel, 0, node->raft.last_index);
     }
 }
 
 /* -- Requests ---------------------------------------------------------------------------------- */
 
-static struct node_stream *find(struct node *node, uint32_t from, uint64_t number)
+static struct node_channel *find(struct node *node, uint32_t from, uint64_t number)
 {
-    uint64_t identity = peers_stream_identity(node->peers, from, number);
+    uint64_t identity = peers_channel_identity(node->peers, from, number);
 
-    for (int i = 0; i < NODE_STREAMS_MAX; i++) {
-        struct node_stream *stream = &node->streams[i];
-        if (is_used(stream) && stream->from == from && stream->identity == identity)
-            return stream;
+    for (int i = 0; i < NODE_CHANNELS_MAX; i++) {
+        struct node_channel *channel = &node->channels[i];
+        if (is_used(channel) && channel->from == from && channel->identity == identity)
+            return channel;
     }
     return NULL;
 }
@@ -129,98 +129,99 @@ static bool is_newest(struct node *node, uint32_t from, uint64_t number)
 
     if (from == node->self->id)
         return true;
-    if (known == NULL || number <= known->newest_stream)
+    if (known == NULL || number <= known->newest_channel)
         return false;
-    known->newest_stream = number;
+    known->newest_channel = number;
     return true;
 }
 
-uint32_t node_stream_from(const struct client *client)
+uint32_t node_channel_from(const struct client *client)
 {
-    const struct node_stream *stream = client_stream_context(client);
+    const struct node_channel *channel = client_stream_context(client);
 
-    return stream->from;
+    return channel->from;
 }
 
 void node_identify(const struct client *client, struct kv_record *record)
 {
     if (!client_is_stream(client))
         return;
-    const struct node_stream *stream = client_stream_context(client);
+    const struct node_channel *channel = client_stream_context(client);
     record->has_identity = true;
-    record->client = stream->identity;
+    record->client = channel->identity;
     record->sequence = client_stream_taken(client);
 }
 
-bool node_stream_has_log(const struct node *node, const struct client *client)
+bool node_channel_has_log(const struct node *node, const struct client *client)
 {
-    const struct node_stream *stream =
+    const struct node_channel *channel =
         client_is_stream(client) ? client_stream_context(client) : NULL;
 
-    return stream != NULL && node->raft.role != RAFT_LEADER;
+    return channel != NULL && node->raft.role != RAFT_LEADER;
 }
 
-static struct node_stream *add(struct node *node, uint32_t from, const struct peer_stream *piece)
+static struct node_channel *add(struct node *node, uint32_t from, const struct peer_channel *piece)
 {
-    struct node_stream *stream = node->streams;
+    struct node_channel *channel = node->channels;
 
-    while (stream < node->streams + NODE_STREAMS_MAX && is_used(stream))
-        stream++;
-    if (stream == node->streams + NODE_STREAMS_MAX)
+    while (channel < node->channels + NODE_CHANNELS_MAX && is_used(channel))
+        channel++;
+    if (channel == node->channels + NODE_CHANNELS_MAX)
         return NULL;
-    *stream = (struct node_stream){
+    *channel = (struct node_channel){
         .node = node,
         .from = from,
         .number = piece->number,
-        .identity = peers_stream_identity(node->peers, from, piece->number),
+        .identity = peers_channel_identity(node->peers, from, piece->number),
         .term = piece->term,
     };
-    return stream;
+    return channel;
 }
 
-static bool may_begin(const struct node *node, const struct peer_stream *piece)
+static bool may_begin(const struct node *node, const struct peer_channel *piece)
 {
     return node->raft.role == RAFT_LEADER && node->phase == NODE_RUNNING &&
            piece->term == node->raft.term;
 }
 
-static struct node_stream *begin(struct node *node, uint32_t from, const struct peer_stream *piece)
+static struct node_channel *begin(struct node *node, uint32_t from,
+                                  const struct peer_channel *piece)
 {
-    struct node_stream *stream = may_begin(node, piece) ? add(node, from, piece) : NULL;
+    struct node_channel *channel = may_begin(node, piece) ? add(node, from, piece) : NULL;
     const struct clients_stream ways = {
-        .context = stream,
+        .context = channel,
         .node = from,
-        .send = send_answers,
+        .send = send_replies,
         .on_end = on_end,
     };
 
-    if (stream == NULL)
+    if (channel == NULL)
         return NULL;
-    stream->client = clients_open(node->clients, &ways);
-    node->stream_count += stream->client != NULL;
-    return stream->client == NULL ? NULL : stream;
+    channel->client = clients_open(node->clients, &ways);
+    node->channel_count += channel->client != NULL;
+    return channel->client == NULL ? NULL : channel;
 }
 
 /* The other node has given up the stream. */
-static void close_stream(struct node *node, uint32_t from, const struct peer_stream *piece)
+static void close_channel(struct node *node, uint32_t from, const struct peer_channel *piece)
 {
-    struct node_stream *stream = find(node, from, piece->number);
+    struct node_channel *channel = find(node, from, piece->number);
 
     (void)is_newest(node, from, piece->number);
-    if (stream != NULL && stream->client != NULL)
-        client_refuse_more(stream->client);
+    if (channel != NULL && channel->client != NULL)
+        client_refuse_more(channel->client);
     if (node->raft.role != RAFT_LEADER || piece->term != node->raft.term)
         return;
-    if (stream == NULL)
-        stream = add(node, from, piece);
-    if (stream == NULL || stream->is_asked)
+    if (channel == NULL)
+        channel = add(node, from, piece);
+    if (channel == NULL || channel->is_asked)
         return;
-    stream->is_asked = true;
-    stream->batch = node->waiting.batch_last;
-    node->stream_count += stream->client == NULL;
+    channel->is_asked = true;
+    channel->batch = node->pending.batch_last;
+    node->channel_count += channel->client == NULL;
 }
 
-void node_on_stream(void *context, uint32_t from, const struct peer_stream *piece)
+void node_on_channel(void *context, uint32_t from, const struct peer_channel *piece)
 {
     struct node *node = context;
 
@@ -230,58 +231,59 @@ void node_on_stream(void *context, uint32_t from, const struct peer_stream *piec
         return;
     }
     if (piece->size == 0) {
-        close_stream(node, from, piece);
+        close_channel(node, from, piece);
         return;
     }
-    struct node_stream *stream = find(node, from, piece->number);
-    if (stream == NULL) {
+    struct node_channel *channel = find(node, from, piece->number);
+    if (channel == NULL) {
         if (piece->position != 0 || !is_newest(node, from, piece->number))
             return; /* for a stream that has ended, sent before the other node knew */
-        stream = begin(node, from, piece);
+        channel = begin(node, from, piece);
     }
-    if (stream == NULL) {
-        end_answers(node, &(struct node_stream){ .from = from, .number = piece->number }, 0, 0);
+    if (channel == NULL) {
+        end_replies(node, &(struct node_channel){ .from = from, .number = piece->number }, 0, 0);
         return;
     }
-    if (stream->client == NULL || piece->position != stream->received)
+    if (channel->client == NULL || piece->position != channel->received)
         return; /* a repeated frame */
-    stream->received += piece->size;
-    if (!client_feed(stream->client, piece->bytes, piece->size))
-        client_hang_up(stream->client);
+    channel->received += piece->size;
+    if (!client_feed(channel->client, piece->bytes, piece->size))
+        client_hang_up(channel->client);
 }
 
-void node_retry_streams(struct node *node)
+void node_retry_channels(struct node *node)
 {
-    for (int i = 0; i < NODE_STREAMS_MAX && node->stream_count > 0; i++) {
-        const struct node_stream *stream = &node->streams[i];
+    for (int i = 0; i < NODE_CHANNELS_MAX && node->channel_count > 0; i++) {
+        const struct node_channel *channel = &node->channels[i];
         /* A try in vain would wake a read that waits for these answers, and so in every turn. */
-        if (stream->client != NULL && (stream->is_cut || node_stream_room(node, stream->from) > 0))
-            client_retry(stream->client);
+        if (channel->client != NULL &&
+            (channel->is_cut || node_channel_room(node, channel->from) > 0))
+            client_retry(channel->client);
     }
 }
 
 /* -- The end ----------------------------------------------------------------------------------- */
 
-void node_end_streams(struct node *node)
+void node_end_channels(struct node *node)
 {
-    for (int i = 0; i < NODE_STREAMS_MAX; i++)
-        if (node->streams[i].client != NULL)
-            client_refuse_more(node->streams[i].client);
+    for (int i = 0; i < NODE_CHANNELS_MAX; i++)
+        if (node->channels[i].client != NULL)
+            client_refuse_more(node->channels[i].client);
 }
 
 /* What has not been taken by now is sent again, if the node lives. */
-void node_streams_lost(struct node *node, uint32_t peer)
+void node_channels_lost(struct node *node, uint32_t peer)
 {
-    for (int i = 0; i < NODE_STREAMS_MAX; i++) {
-        struct node_stream *stream = &node->streams[i];
-        if (!is_used(stream) || stream->from != peer)
+    for (int i = 0; i < NODE_CHANNELS_MAX; i++) {
+        struct node_channel *channel = &node->channels[i];
+        if (!is_used(channel) || channel->from != peer)
             continue;
-        stream->is_asked =
+        channel->is_asked =
             false; /* the sender asks again; its next process must not get this reply */
-        node->stream_count -= !is_used(stream);
-        if (stream->client == NULL)
+        node->channel_count -= !is_used(channel);
+        if (channel->client == NULL)
             continue;
-        stream->is_cut = true;
-        client_refuse_more(stream->client);
+        channel->is_cut = true;
+        client_refuse_more(channel->client);
     }
 }

@@ -21,14 +21,14 @@
 
 #include "server/client/client.h"
 #include "server/node/requests/forward/queue.h"
-#include "server/peer/stream.h"
+#include "server/peer/channel.h"
 
 struct node;
 
-enum node_lane_name { LANE_REQUESTS, LANE_SCRIPTS, LANE_INDICES, LANE_COUNT };
+enum forward_queue_name { QUEUE_REQUESTS, QUEUE_SCRIPTS, QUEUE_READ_INDEX, QUEUE_COUNT };
 
 struct node_forward {
-    struct node_lane lanes[LANE_COUNT];
+    struct forward_queue queues[QUEUE_COUNT];
     uint64_t last_number; /* the number of the last stream */
     uint64_t alone_ns;    /* since when no node takes requests; 0: a leader does */
 };
@@ -50,15 +50,15 @@ const char *node_lacks_leader(struct node *node);
 uint64_t node_alone_deadline_ns(const struct node *node);
 /* When there will have been no leader for NODE_DOUBT_MS; 0: there is one. */
 uint64_t node_alone_doubt_ns(const struct node *node);
-/* Asks the leader for an index (read_index.h). node_on_index(), node_on_no_index() or
- * node_on_lost_index() follows. */
-void node_forward_question(struct node *node);
+/* Asks the leader for an index (read_index.h). node_on_read_index(), node_on_read_index_refused() or
+ * node_on_read_index_lost() follows. */
+void node_forward_read_index(struct node *node);
 /* Call it once a turn. Sends as much as there is room for, and refuses requests that have waited
  * too long. */
 void node_forward_turn(struct node *node);
 uint64_t node_forward_deadline_ns(const struct node *node); /* 0: none */
 /* Call it with answers from node `from`. */
-void node_forward_answers(struct node *node, uint32_t from, const struct peer_stream *stream);
+void node_forward_answers(struct node *node, uint32_t from, const struct peer_channel *channel);
 /* Call it when the link to `peer` is lost. */
 void node_forward_lost(struct node *node, uint32_t peer);
 /* Answers all waiting requests, because this node is stopping. */

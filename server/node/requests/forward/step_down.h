@@ -30,7 +30,7 @@ enum { DEPOSED_SCRIPTS, DEPOSED_REQUESTS, DEPOSED_TEXT, DEPOSED_COUNT };
 #define DEPOSED_BYTES_MAX (4u << 20)
 
 struct node_deposed {
-    struct node_lane lanes[DEPOSED_COUNT]; /* no stream is ever open */
+    struct forward_queue queues[DEPOSED_COUNT]; /* no stream is ever open */
 };
 
 /* Call it when this node is no longer the leader, before its log changes. */

@@ -4,49 +4,51 @@
 
 /* A bit in client_holder(): a read of the connection waits here. dispatch.c does not know this
  * holder, so it takes no more requests until all are answered. */
-#define WAITS 0x80u
+#define DEFERRED 0x80u
 
-static bool waits(const struct client *client)
+static bool is_deferred(const struct client *client)
 {
-    return (client_holder(client) & WAITS) != 0;
+    return (client_holder(client) & DEFERRED) != 0;
 }
 
-static void set_waits(struct client *client, bool waits)
+static void set_deferred(struct client *client, bool defers)
 {
-    client_set_holder(client, (uint8_t)((client_holder(client) & ~WAITS) | (waits ? WAITS : 0)));
+    client_set_holder(client,
+                      (uint8_t)((client_holder(client) & ~DEFERRED) | (defers ? DEFERRED : 0)));
 }
 
-bool node_may_meet_ended(const struct node *node, const struct pending_list *ended)
+bool node_may_hit_expired_key(const struct node *node, const struct pending_list *expiring)
 {
     struct kv_stats stats = { 0 };
 
     if (node->kv != NULL)
         kv_stats(node->kv, &stats);
-    return ended->count > 0 || (stats.next_expiry_ms != 0 &&
-                                stats.next_expiry_ms <= log_clock_ms(&node->clock, node->now_ns));
+    return expiring->count > 0 ||
+           (stats.next_expiry_ms != 0 &&
+            stats.next_expiry_ms <= log_clock_ms(&node->clock, node->now_ns));
 }
 
 /* The clock by which keys have expired for this read. On a leader, it is the clock when the read
  * arrived: the log may have a later write of the same connection, the read must be answered before
  * that is applied, and the entry of the write has no earlier clock than this. On a follower there
  * are no such writes, and the clock from the leader is newer than the read. */
-static uint64_t clock_of(const struct node *node, const struct pending_list *ended,
+static uint64_t clock_of(const struct node *node, const struct pending_list *expiring,
                          const struct pending_request *pending)
 {
-    bool is_of_log = ended == &node->waiting.ended;
+    bool is_of_log = expiring == &node->pending.expiring;
 
     return log_clock_ms(&node->clock, is_of_log ? pending->asked_ns : node->now_ns);
 }
 
-static bool meets_ended(const struct node *node, const struct pending_list *ended,
-                        const struct pending_list *list, const struct pending_request *pending)
+static bool hits_expired_key(const struct node *node, const struct pending_list *expiring,
+                             const struct pending_list *list, const struct pending_request *pending)
 {
     struct kv_op op;
 
     if (pending->type != REQUEST_OP)
         return false;
-    kv_op_read(pending_list_asked(list, pending), pending->asked_size, &op);
-    return kv_op_hits_expired_key(node->kv, &op, clock_of(node, ended, pending));
+    kv_op_read(pending_list_bytes(list, pending), pending->size, &op);
+    return kv_op_hits_expired_key(node->kv, &op, clock_of(node, expiring, pending));
 }
 
 /* Whether no entry will come soon that lets the key expire. */
@@ -58,13 +60,14 @@ static bool is_in_vain(const struct node *node, const struct pending_request *pe
            node_reads_patience_ns(node);
 }
 
-void node_take_read(struct node *node, struct pending_list *ended, const struct pending_list *list,
-                    const struct pending_request *pending)
+void node_serve_or_defer_read(struct node *node, struct pending_list *expiring,
+                              const struct pending_list *list,
+                              const struct pending_request *pending)
 {
-    bool is_next = !waits(pending->client);
+    bool is_next = !is_deferred(pending->client);
 
-    if (is_next && !meets_ended(node, ended, list, pending)) {
-        node_answer_read(node, list, pending);
+    if (is_next && !hits_expired_key(node, expiring, list, pending)) {
+        node_serve_read(node, list, pending);
     } else if (is_next && is_in_vain(node, pending)) {
         node_refuse_read(
             node, pending,
@@ -74,37 +77,37 @@ void node_take_read(struct node *node, struct pending_list *ended, const struct 
                 : "the key has expired, and this node has not heard for long that the "
                   "log says so: ask another one");
     } else {
-        pending_list_push(ended, pending, pending_list_asked(list, pending));
-        set_waits(pending->client, true);
+        pending_list_push(expiring, pending, pending_list_bytes(list, pending));
+        set_deferred(pending->client, true);
     }
 }
 
-static void retry(struct node *node, struct pending_list *ended)
+static void retry(struct node *node, struct pending_list *expiring)
 {
-    struct pending_list ops = *ended;
+    struct pending_list requests = *expiring;
 
-    *ended = (struct pending_list){ 0 };
-    for (size_t i = 0; i < ops.count; i++)
-        set_waits(ops.ops[i].client, false);
-    for (size_t i = 0; i < ops.count; i++)
-        node_take_read(node, ended, &ops, &ops.ops[i]);
-    pending_list_release(&ops);
+    *expiring = (struct pending_list){ 0 };
+    for (size_t i = 0; i < requests.count; i++)
+        set_deferred(requests.items[i].client, false);
+    for (size_t i = 0; i < requests.count; i++)
+        node_serve_or_defer_read(node, expiring, &requests, &requests.items[i]);
+    pending_list_release(&requests);
 }
 
-void node_retry_ended(struct node *node)
+void node_retry_expired_reads(struct node *node)
 {
-    retry(node, &node->waiting.ended);
-    retry(node, &node->reads.ended);
+    retry(node, &node->pending.expiring);
+    retry(node, &node->reads.expiring);
 }
 
-static void watch(struct node *node, struct pending_list *ended)
+static void watch(struct node *node, struct pending_list *expiring)
 {
-    if (ended->count > 0 && is_in_vain(node, &ended->ops[0]))
-        retry(node, ended);
+    if (expiring->count > 0 && is_in_vain(node, &expiring->items[0]))
+        retry(node, expiring);
 }
 
-void node_watch_ended(struct node *node)
+void node_watch_expired_reads(struct node *node)
 {
-    watch(node, &node->waiting.ended);
-    watch(node, &node->reads.ended);
+    watch(node, &node->pending.expiring);
+    watch(node, &node->reads.expiring);
 }

@@ -14,13 +14,14 @@
 struct node;
 
 /* Whether any of the reads that are about to be answered may have to wait. If so, pass each of them
- * to node_take_read(). `ended`: the reads that already wait, for this leader's log (pending.h) or
+ * to node_serve_or_defer_read(). `ended`: the reads that already wait, for this leader's log (pending.h) or
  * this node's store (read_index.h). */
-bool node_may_meet_ended(const struct node *node, const struct pending_list *ended);
+bool node_may_hit_expired_key(const struct node *node, const struct pending_list *expiring);
 /* Answers or refuses the read `op` of `list`, or moves it to `ended` to wait. */
-void node_take_read(struct node *node, struct pending_list *ended, const struct pending_list *list,
-                    const struct pending_request *pending);
+void node_serve_or_defer_read(struct node *node, struct pending_list *expiring,
+                              const struct pending_list *list,
+                              const struct pending_request *pending);
 /* Call it when the store has the clock of a new entry. */
-void node_retry_ended(struct node *node);
+void node_retry_expired_reads(struct node *node);
 /* Call it once a turn. Refuses reads for which no entry will come soon. */
-void node_watch_ended(struct node *node);
+void node_watch_expired_reads(struct node *node);

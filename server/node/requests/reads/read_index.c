@@ -7,9 +7,9 @@
 /* Reads wait this many election time-outs for this node to catch up. */
 #define READS_ELECTIONS 6
 
-static struct node_question *at(struct node_reads *reads, uint64_t number)
+static struct node_read_index *at(struct node_reads *reads, uint64_t number)
 {
-    return &reads->questions[number % NODE_READS_MAX];
+    return &reads->read_indexes[number % NODE_READS_MAX];
 }
 
 static bool has_room(const struct node_reads *reads)
@@ -22,17 +22,17 @@ bool node_probe_read(struct node *node)
     struct node_reads *reads = &node->reads;
 
     if (has_room(reads))
-        at(reads, reads->last)->asks_ready = true;
+        at(reads, reads->last)->has_probe = true;
     return has_room(reads);
 }
 
-bool node_hear_index(const struct node *node, uint64_t question, uint64_t *index)
+bool node_find_read_index(const struct node *node, uint64_t read_index, uint64_t *index)
 {
     const struct node_reads *reads = &node->reads;
 
-    if (reads->told <= question)
+    if (reads->replied <= read_index)
         return false;
-    *index = reads->questions[question % NODE_READS_MAX].needed;
+    *index = reads->read_indexes[read_index % NODE_READS_MAX].needed;
     return true;
 }
 
@@ -43,21 +43,21 @@ enum client_verdict node_read_here(struct node *node, struct client *client,
 
     if (!has_room(reads))
         return CLIENT_HELD;
-    node_push_read(node, &at(reads, reads->last)->ops, client, request);
+    node_push_read(node, &at(reads, reads->last)->requests, client, request);
     reads->count++;
     return CLIENT_PENDING;
 }
 
 static bool has_new_reads(const struct node_reads *reads)
 {
-    const struct node_question *next = &reads->questions[reads->last % NODE_READS_MAX];
+    const struct node_read_index *next = &reads->read_indexes[reads->last % NODE_READS_MAX];
 
-    return next->ops.count > 0 || next->asks_ready;
+    return next->requests.count > 0 || next->has_probe;
 }
 
 static uint64_t not_before_ns(const struct node_reads *reads)
 {
-    return reads->told == reads->last ? 0 : reads->asked_ns + READS_UNDER_WAY_NS;
+    return reads->replied == reads->last ? 0 : reads->asked_ns + READS_IN_FLIGHT_NS;
 }
 
 uint64_t node_reads_deadline_ns(const struct node *node)
@@ -69,7 +69,7 @@ uint64_t node_reads_deadline_ns(const struct node *node)
     return ask_ns == 0 ? NODE_AT_ONCE : ask_ns;
 }
 
-void node_ask_for_index(struct node *node)
+void node_request_read_index(struct node *node)
 {
     struct node_reads *reads = &node->reads;
 
@@ -77,7 +77,7 @@ void node_ask_for_index(struct node *node)
         return;
     reads->asked_ns = node->now_ns;
     reads->last++;
-    node_forward_question(node);
+    node_forward_read_index(node);
 }
 
 uint64_t node_reads_patience_ns(const struct node *node)
@@ -85,19 +85,19 @@ uint64_t node_reads_patience_ns(const struct node *node)
     return (uint64_t)READS_ELECTIONS * node->raft.election_ms_max * NODE_NS_PER_MS;
 }
 
-static bool has_waited_long(const struct node *node, const struct node_question *question)
+static bool has_waited_long(const struct node *node, const struct node_read_index *read_index)
 {
-    return node->now_ns - node_calm_since_ns(node, question->told_ns) >=
+    return node->now_ns - node_calm_since_ns(node, read_index->replied_ns) >=
            node_reads_patience_ns(node);
 }
 
 bool node_reads_are_late(const struct node *node)
 {
     const struct node_reads *reads = &node->reads;
-    const struct node_question *oldest = &reads->questions[reads->first % NODE_READS_MAX];
+    const struct node_read_index *oldest = &reads->read_indexes[reads->first % NODE_READS_MAX];
 
-    return reads->first != reads->told && oldest->needed > node->applied_index &&
-           node->now_ns - oldest->told_ns >= node->raft.election_ms_min * NODE_NS_PER_MS;
+    return reads->first != reads->replied && oldest->needed > node->applied_index &&
+           node->now_ns - oldest->replied_ns >= node->raft.election_ms_min * NODE_NS_PER_MS;
 }
 
 static void finish_probe(struct node *node, const char *why)
@@ -112,64 +112,64 @@ static void finish_probe(struct node *node, const char *why)
 
 /* Answers in the order of the questions, also if some are refused, since a connection may have
  * reads in several. */
-void node_answer_local_reads(struct node *node)
+void node_serve_follower_reads(struct node *node)
 {
     struct node_reads *reads = &node->reads;
 
-    while (reads->first != reads->told) {
-        struct node_question *question = at(reads, reads->first);
-        if (!question->is_refused && question->needed > node->applied_index &&
-            !has_waited_long(node, question))
+    while (reads->first != reads->replied) {
+        struct node_read_index *read_index = at(reads, reads->first);
+        if (!read_index->is_refused && read_index->needed > node->applied_index &&
+            !has_waited_long(node, read_index))
             return;
-        if (!question->is_refused && question->needed > node->applied_index) {
-            question->is_refused = true;
+        if (!read_index->is_refused && read_index->needed > node->applied_index) {
+            read_index->is_refused = true;
             snprintf(reads->why, sizeof reads->why,
                      "this node has not heard of the newest writes for long: ask another one");
         }
         reads->first++;
-        reads->count -= question->ops.count;
-        if (question->asks_ready)
-            finish_probe(node, question->is_refused ? reads->why : NULL);
-        question->asks_ready = false;
-        if (question->is_refused)
-            node_refuse_reads(node, &question->ops, reads->why);
+        reads->count -= read_index->requests.count;
+        if (read_index->has_probe)
+            finish_probe(node, read_index->is_refused ? reads->why : NULL);
+        read_index->has_probe = false;
+        if (read_index->is_refused)
+            node_refuse_reads(node, &read_index->requests, reads->why);
         else
-            node_answer_reads(node, &question->ops, &reads->ended);
+            node_serve_reads(node, &read_index->requests, &reads->expiring);
     }
 }
 
-static void tell(struct node *node, uint64_t index, bool is_refused)
+static void finish_oldest(struct node *node, uint64_t index, bool is_refused)
 {
     struct node_reads *reads = &node->reads;
-    struct node_question *question = at(reads, reads->told++);
+    struct node_read_index *read_index = at(reads, reads->replied++);
 
-    question->needed = index;
-    question->told_ns = node->now_ns;
-    question->is_refused = is_refused;
-    node_answer_local_reads(node);
+    read_index->needed = index;
+    read_index->replied_ns = node->now_ns;
+    read_index->is_refused = is_refused;
+    node_serve_follower_reads(node);
 }
 
-void node_on_index(struct node *node, uint64_t index, uint64_t clock_ms)
+void node_on_read_index(struct node *node, uint64_t index, uint64_t clock_ms)
 {
     if (node->raft.role != RAFT_LEADER && clock_ms > log_clock_ms(&node->clock, node->now_ns))
         log_clock_set(&node->clock, clock_ms, node->now_ns);
-    tell(node, index, false);
+    finish_oldest(node, index, false);
 }
 
-void node_on_lost_index(struct node *node)
+void node_on_read_index_lost(struct node *node)
 {
-    node_forward_question(node);
+    node_forward_read_index(node);
 }
 
-void node_on_no_index(struct node *node, const char *why)
+void node_on_read_index_refused(struct node *node, const char *why)
 {
     snprintf(node->reads.why, sizeof node->reads.why, "%s", why);
-    tell(node, 0, true);
+    finish_oldest(node, 0, true);
 }
 
 void node_reads_release(struct node *node)
 {
     for (int i = 0; i < NODE_READS_MAX; i++)
-        pending_list_release(&node->reads.questions[i].ops);
-    pending_list_release(&node->reads.ended);
+        pending_list_release(&node->reads.read_indexes[i].requests);
+    pending_list_release(&node->reads.expiring);
 }

@@ -5,7 +5,7 @@
 #include "server/node/effects.h"
 #include "server/node/state.h"
 
-void node_tell_index(const struct node *node, struct client *client, uint64_t index)
+void node_reply_read_index(const struct node *node, struct client *client, uint64_t index)
 {
     struct kv_listener listener = client_listener(client);
     const uint64_t numbers[] = { index, log_clock_ms(&node->clock, node->now_ns) };
@@ -17,22 +17,22 @@ void node_tell_index(const struct node *node, struct client *client, uint64_t in
 
 /* `key`: the place of the call's first key in the store, if known. Returns false if the client waits
  * from now on. */
-static bool answer_call(struct node *node, const struct pending_list *list,
-                        const struct pending_request *pending, const struct kv_key *key)
+static bool serve_op(struct node *node, const struct pending_list *list,
+                     const struct pending_request *pending, const struct kv_key *key)
 {
     struct kv_listener listener = client_listener(pending->client);
     struct kv_op op;
 
-    kv_op_read(pending_list_asked(list, pending), pending->asked_size, &op);
+    kv_op_read(pending_list_bytes(list, pending), pending->size, &op);
     op.slot = key->slot;
     op.key_hash = key->hash;
-    if (op.opcode != KV_OP_LITERAL && !node_has_rights(node, pending->rights)) {
-        node_tell_lost_rights(&listener);
+    if (op.opcode != KV_OP_LITERAL && !node_acl_is_current(node, pending->acl_hash)) {
+        node_reply_acl_changed(&listener);
         return true;
     }
     const uint64_t clock_ms = log_clock_ms(&node->clock, node->now_ns);
-    if (node_may_wait(&op))
-        return node_ask_or_wait(node, pending, &op, clock_ms);
+    if (node_may_block(&op))
+        return node_xread_or_block(node, pending, &op, clock_ms);
     const struct kv_listener *to = pending->noreply ? NULL : &listener;
     if (pending->is_for_this_node &&
         !node_freeze_if_asked(node, pending->client, &op, clock_ms, to))
@@ -45,27 +45,27 @@ static bool answer_call(struct node *node, const struct pending_list *list,
     return true;
 }
 
-static void answer_read(struct node *node, const struct pending_list *list,
-                        const struct pending_request *pending, const struct kv_key *key)
+static void serve_read(struct node *node, const struct pending_list *list,
+                       const struct pending_request *pending, const struct kv_key *key)
 {
     if (pending->type == REQUEST_SCRIPT) {
-        node_answer_script(node, list, pending);
+        node_reply_to_script(node, list, pending);
         return;
     }
     node->counters.reads++;
     if (pending->type != REQUEST_OP)
-        node_tell_index(node, pending->client, node->applied_index);
-    else if (!answer_call(node, list, pending, key)) {
-        node->waiting.count--;
+        node_reply_read_index(node, pending->client, node->applied_index);
+    else if (!serve_op(node, list, pending, key)) {
+        node->pending.count--;
         return;
     }
     node_complete_streamed(node, pending);
 }
 
-void node_answer_read(struct node *node, const struct pending_list *list,
-                      const struct pending_request *pending)
+void node_serve_read(struct node *node, const struct pending_list *list,
+                     const struct pending_request *pending)
 {
-    answer_read(node, list, pending, &(struct kv_key){ 0 });
+    serve_read(node, list, pending, &(struct kv_key){ 0 });
 }
 
 /* Prefetches the keys of the next reads from `first` on, up to KV_PREFETCH_MAX. */
@@ -75,27 +75,27 @@ static void look_ahead(const struct node *node, const struct pending_list *list,
     uint32_t count = 0;
 
     for (size_t i = first; i < list->count && count < KV_PREFETCH_MAX; i++)
-        keys[count++] = list->ops[i].type == REQUEST_OP
-                            ? kv_op_key(pending_list_asked(list, &list->ops[i]))
+        keys[count++] = list->items[i].type == REQUEST_OP
+                            ? kv_op_key(pending_list_bytes(list, &list->items[i]))
                             : (struct kv_key){ 0 };
     kv_prefetch(node->kv, keys, count);
 }
 
 /* Operations that were moved to another list have no client here. */
-void node_answer_reads(struct node *node, struct pending_list *list, struct pending_list *ended)
+void node_serve_reads(struct node *node, struct pending_list *list, struct pending_list *expiring)
 {
-    const bool may_wait = list->count > 0 && node_may_meet_ended(node, ended);
+    const bool may_wait = list->count > 0 && node_may_hit_expired_key(node, expiring);
     struct kv_key keys[KV_PREFETCH_MAX];
 
     for (size_t i = 0; i < list->count; i++) {
         if (i % KV_PREFETCH_MAX == 0)
             look_ahead(node, list, i, keys);
-        if (list->ops[i].client == NULL)
+        if (list->items[i].client == NULL)
             continue;
         if (may_wait)
-            node_take_read(node, ended, list, &list->ops[i]);
+            node_serve_or_defer_read(node, expiring, list, &list->items[i]);
         else
-            answer_read(node, list, &list->ops[i], &keys[i % KV_PREFETCH_MAX]);
+            serve_read(node, list, &list->items[i], &keys[i % KV_PREFETCH_MAX]);
     }
     pending_list_clear(list);
 }
@@ -105,27 +105,26 @@ void node_answer_reads(struct node *node, struct pending_list *list, struct pend
 /* A ticket is the number of the round that collects reads, plus 1. */
 uint64_t node_confirm_leader(struct node *node)
 {
-    return node->waiting.ticket_last = node->waiting.round_last + 1;
+    return node->pending.ticket_last = node->pending.round_last + 1;
 }
 
-/* Whether a ticket has no open round: it is new, or node_fail_waiting() has dropped its round. */
+/* Whether a ticket has no open round: it is new, or node_fail_pending() has dropped its round. */
 static bool has_lone_ticket(const struct node *node)
 {
-    const struct node_waiting *waiting = &node->waiting;
+    const struct node_pending *state = &node->pending;
 
-    return waiting->ticket_confirmed < waiting->ticket_last && node->raft.role == RAFT_LEADER &&
-           (waiting->ticket_last > waiting->round_last ||
-            waiting->round_first == waiting->round_last);
+    return state->ticket_confirmed < state->ticket_last && node->raft.role == RAFT_LEADER &&
+           (state->ticket_last > state->round_last || state->round_first == state->round_last);
 }
 
 void node_open_round(struct node *node)
 {
-    struct node_waiting *waiting = &node->waiting;
+    struct node_pending *state = &node->pending;
     struct raft_event event = { .type = RAFT_READ };
-    struct node_round *collecting = node_collecting_round(waiting);
+    struct node_round *collecting = node_collecting_round(state);
     const uint64_t newest = node->raft.round;
 
-    if ((collecting->ops.count == 0 && !has_lone_ticket(node)) || !node_round_can_open(node))
+    if ((collecting->requests.count == 0 && !has_lone_ticket(node)) || !node_round_can_open(node))
         return;
     node_step(node, &event, NULL);
     if (node->phase == NODE_FAILED)
@@ -135,56 +134,56 @@ void node_open_round(struct node *node)
     node->counters.read_rounds += node->effects.round != newest; /* none with a lease */
     collecting->round = node->effects.round;
     collecting->needed = 0;
-    waiting->round_last++;
-    assert(node_collecting_round(waiting)->ops.capacity == 0);
-    node_collecting_round(waiting)->ops = pending_spares_take(&waiting->spares);
+    state->round_last++;
+    assert(node_collecting_round(state)->requests.capacity == 0);
+    node_collecting_round(state)->requests = pending_spares_take(&state->spares);
     if (node->effects.released_count > 0) /* released at once: the only voter, or a lease */
         node_release_reads(node, &node->effects.released[node->effects.released_count - 1]);
 }
 
 /* Reads of released rounds whose index the store has applied. */
-void node_answer_rounds(struct node *node)
+void node_serve_rounds(struct node *node)
 {
-    struct node_waiting *waiting = &node->waiting;
+    struct node_pending *state = &node->pending;
 
-    while (waiting->round_first != waiting->round_last) {
-        struct node_round *round = &waiting->rounds[waiting->round_first % NODE_ROUNDS_MAX];
+    while (state->round_first != state->round_last) {
+        struct node_round *round = &state->rounds[state->round_first % NODE_ROUNDS_MAX];
         if (round->needed == 0 || round->needed > node->applied_index)
             return;
-        node_answer_reads(node, &round->ops, &waiting->ended);
-        pending_spares_give(&waiting->spares, &round->ops);
+        node_serve_reads(node, &round->requests, &state->expiring);
+        pending_spares_give(&state->spares, &round->requests);
         round->round = round->needed = 0;
-        waiting->ticket_confirmed = ++waiting->round_first;
+        state->ticket_confirmed = ++state->round_first;
     }
 }
 
 /* Moves reads to a later batch if their connection has a write there. */
 static void move_after_writes(struct node *node, struct pending_list *list, uint64_t needed)
 {
-    struct node_waiting *waiting = &node->waiting;
+    struct node_pending *state = &node->pending;
 
     for (size_t i = 0; i < list->count; i++) {
-        struct pending_request *pending = &list->ops[i];
-        struct node_batch *batch = &waiting->batches[pending->after % NODE_BATCHES_MAX];
-        if (node_unapplied_batch(waiting, pending->after) == 0 || batch->index <= needed)
+        struct pending_request *pending = &list->items[i];
+        struct node_batch *batch = &state->batches[pending->after % NODE_BATCHES_MAX];
+        if (node_unapplied_batch(state, pending->after) == 0 || batch->index <= needed)
             continue;
-        pending_list_push(&batch->after, pending, pending_list_asked(list, pending));
+        pending_list_push(&batch->after, pending, pending_list_bytes(list, pending));
         pending->client = NULL;
     }
 }
 
 void node_release_reads(struct node *node, const struct raft_released *released)
 {
-    struct node_waiting *waiting = &node->waiting;
+    struct node_pending *state = &node->pending;
 
-    for (uint64_t i = waiting->round_first; i != waiting->round_last; i++) {
-        struct node_round *round = &waiting->rounds[i % NODE_ROUNDS_MAX];
+    for (uint64_t i = state->round_first; i != state->round_last; i++) {
+        struct node_round *round = &state->rounds[i % NODE_ROUNDS_MAX];
         if (round->round > released->round)
             break;
         if (round->needed != 0)
             continue;
         round->needed = released->index;
-        move_after_writes(node, &round->ops, round->needed);
+        move_after_writes(node, &round->requests, round->needed);
     }
-    node_answer_rounds(node);
+    node_serve_rounds(node);
 }

@@ -17,19 +17,19 @@
 
 /* No further script begins in a turn after this much time, or this many bytes of answers. */
 #define TURN_NS 5000000u
-#define TURN_ANSWER_BYTES (1u << 20)
+#define TURN_REPLY_BYTES (1u << 20)
 /* A program that takes longer is a long script. */
 #define FIRST_TRY_NS 10000000u
 
 /* -- Programs ---------------------------------------------------------------------------------- */
 
 /* Runs the script in a call, with the call's keys and arguments. */
-static void run_script(struct node *node, const struct kv_op *op, struct buffer *answer)
+static void run_script(struct node *node, const struct kv_op *op, struct buffer *reply)
 {
-    struct script_budget *budget = &node->scripts.program.budget;
+    struct script_budget *budget = &node->scripts.run.budget;
     size_t offset = 0;
 
-    budget->answer_bytes = (uint32_t)node_answer_room(node, answer);
+    budget->answer_bytes = (uint32_t)node_reply_room(node, reply);
     struct kv_argument *arguments = calloc(op->count, sizeof *arguments);
     if (arguments == NULL)
         abort();
@@ -47,7 +47,7 @@ static void run_script(struct node *node, const struct kv_op *op, struct buffer 
         .budget = budget,
     };
 
-    scripts_run(node->scripts.program.interpreter, &script, answer);
+    scripts_run(node->scripts.run.interpreter, &script, reply);
     free(arguments);
 }
 
@@ -58,16 +58,16 @@ static bool is_script(const struct kv_op *op)
 }
 
 /* Runs one script or call of a program. An unknown one comes from a newer node. */
-static void run_one(struct node *node, const struct kv_op *op, struct buffer *answer)
+static void run_one(struct node *node, const struct kv_op *op, struct buffer *reply)
 {
-    node->scripts.program.database = op->database;
-    node->scripts.program.runs_script = is_script(op);
+    node->scripts.run.database = op->database;
+    node->scripts.run.runs_script = is_script(op);
     if (is_script(op))
-        run_script(node, op, answer);
+        run_script(node, op, reply);
     else if (kv_op_is_valid(op) && op->opcode != KV_OP_MULTI && op->opcode != KV_OP_SET_UNIX_TIME)
-        node_carry_out(node, op, answer);
+        node_script_execute(node, op, reply);
     else
-        answer_put_error(answer, "ERR the leader does not know what it is asked: upgrade it");
+        answer_put_error(reply, "ERR the leader does not know what it is asked: upgrade it");
 }
 
 /* Whether the version of a watched key has changed. */
@@ -82,9 +82,9 @@ static bool has_changed(struct node *node, const struct kv_argument *key,
 }
 
 /* EXEC. The arguments are keys with their versions, then scripts and calls. */
-static void run_together(struct node *node, const struct kv_op *op, struct buffer *answer)
+static void run_multi(struct node *node, const struct kv_op *op, struct buffer *reply)
 {
-    struct script_budget *budget = &node->scripts.program.budget;
+    struct script_budget *budget = &node->scripts.run.budget;
     struct kv_argument key, version = { 0 }, item;
     struct kv_op one;
     size_t offset = 0;
@@ -94,30 +94,30 @@ static void run_together(struct node *node, const struct kv_op *op, struct buffe
         (void)kv_op_next(op, &offset, &version);
         steps_add(&node->steps);
         if (has_changed(node, &key, &version)) {
-            answer_put(answer, &(struct kv_reply){ .type = KV_REPLY_NULL_ARRAY });
+            answer_put(reply, &(struct kv_reply){ .type = KV_REPLY_NULL_ARRAY });
             return;
         }
     }
-    answer_put(answer, &(struct kv_reply){ .type = KV_REPLY_ARRAY,
-                                           .number = op->count - 2 * op->numbers[0] });
+    answer_put(reply, &(struct kv_reply){ .type = KV_REPLY_ARRAY,
+                                          .number = op->count - 2 * op->numbers[0] });
     while (kv_op_next(op, &offset, &item)) {
         if (!kv_op_parse(item.bytes, item.size, &one))
             one = (struct kv_op){ 0 };
-        run_one(node, &one, answer);
+        run_one(node, &one, reply);
         if (!script_spend_or_pause(budget, 1)) {
-            buffer_take(answer, answer->size);
-            answer_put_error(answer, budget->reached);
+            buffer_take(reply, reply->size);
+            answer_put_error(reply, budget->reached);
             return;
         }
     }
 }
 
-void node_run_program(struct node *node, const struct kv_op *op, struct buffer *answer)
+void node_run_script(struct node *node, const struct kv_op *op, struct buffer *reply)
 {
     if (op->opcode == KV_OP_MULTI && op->numbers[0] >= 0 && op->numbers[0] <= op->count / 2)
-        run_together(node, op, answer);
+        run_multi(node, op, reply);
     else
-        run_one(node, op, answer);
+        run_one(node, op, reply);
 }
 
 /* -- The turn ---------------------------------------------------------------------------------- */
@@ -133,12 +133,12 @@ void node_scripts_turn(struct node *node)
 
     node_long_script_turn(node);
     scripts->turn = is_applied(node) ? SCRIPTS_MAY_RUN : SCRIPTS_WAIT;
-    scripts->some_wait_again = false;
-    scripts->answer_bytes = 0;
+    scripts->some_are_held_again = false;
+    scripts->reply_bytes = 0;
     scripts->notes = 0;
     if (scripts->interpreter != NULL)
         scripts_clean(scripts->interpreter);
-    if (scripts->some_wait && scripts->turn != SCRIPTS_WAIT)
+    if (scripts->some_are_held && scripts->turn != SCRIPTS_WAIT)
         clients_offer_held(node->clients);
 }
 
@@ -177,24 +177,24 @@ void node_begin_overlay(struct node *node, uint64_t clock_ms)
     struct node_scripts *scripts = &node->scripts;
 
     if (scripts->overlay == NULL) {
-        const struct kv_allocator allocator = node_draft_allocator(&node->store_source);
+        const struct kv_allocator allocator = node_overlay_allocator(&node->store_source);
         scripts->overlay = kv_overlay_new(&allocator, node->identity.hash_key);
     }
     kv_overlay_begin(scripts->overlay, node->kv, clock_ms);
     scripts->clock_ms = clock_ms;
 }
 
-void node_begin_program(struct node *node, const struct client *client,
-                        const struct request *request)
+void node_begin_script_run(struct node *node, const struct client *client,
+                           const struct request *request)
 {
-    struct node_program *program = &node->scripts.program;
+    struct node_script_run *run = &node->scripts.run;
 
-    buffer_take(&program->calls, program->calls.size);
-    *program = (struct node_program){
+    buffer_take(&run->writes, run->writes.size);
+    *run = (struct node_script_run){
         .interpreter = node->scripts.interpreter,
         .client = client,
-        .rights = node_rights(node, request->acl_hash),
-        .calls = program->calls,
+        .rights = node_acl_of(node, request->acl_hash),
+        .writes = run->writes,
         .budget = { .now_ns = now_ns, .context = node, .until_ns = now_ns(node) + FIRST_TRY_NS },
     };
 }
@@ -211,7 +211,7 @@ static bool begin(struct node *node)
         node->long_script.interpreter != NULL || !is_applied(node) || clock_ms == 0 ||
         !node_round_can_open(node) || !node_has_batch_left(node) || node_large_is_next(node) ||
         node_awaits_room(node) ||
-        node->waiting.size + scripts->commands.size > SCRIPT_SHARED_BYTES_MAX)
+        node->pending.size + scripts->commands.size > SCRIPT_SHARED_BYTES_MAX)
         return false;
     node_make_interpreter(node);
     if (scripts->turn == SCRIPTS_MAY_RUN) {
@@ -223,7 +223,7 @@ static bool begin(struct node *node)
 }
 
 bool node_read_by_script(struct node *node, const struct client *client,
-                         const struct request *request, uint64_t clock_ms, struct buffer *answer)
+                         const struct request *request, uint64_t clock_ms, struct buffer *reply)
 {
     struct node_scripts *scripts = &node->scripts;
     struct buffer own = { 0 };
@@ -233,13 +233,13 @@ bool node_read_by_script(struct node *node, const struct client *client,
         return false;
     node_make_interpreter(node);
     node_begin_overlay(node, clock_ms);
-    node_begin_program(node, client, request);
-    scripts->program.reads_only = true;
-    node_run_program(node, &request->op, &own);
+    node_begin_script_run(node, client, request);
+    scripts->run.reads_only = true;
+    node_run_script(node, &request->op, &own);
     kv_overlay_end(scripts->overlay);
-    bool has_read = scripts->program.budget.reached == NULL;
+    bool has_read = scripts->run.budget.reached == NULL;
     if (has_read)
-        buffer_must_add(answer, buffer_front(&own), own.size);
+        buffer_must_add(reply, buffer_front(&own), own.size);
     buffer_release(&own);
     return has_read;
 }
@@ -257,34 +257,34 @@ static bool has_seen_ahead(const struct node *node)
 
 /* Another node's client must get its answer even if this leader is lost, so the answer is logged with
  * the writes (in_doubt.h). */
-static void log_answer(struct node *node, const struct client *client, const struct buffer *answer)
+static void log_reply(struct node *node, const struct client *client, const struct buffer *reply)
 {
-    if (client_is_stream(client) && answer->size <= SCRIPT_LOGGED_BYTES_MAX &&
-        node_may_log_saying(node, answer->size))
-        node_log_saying(node, buffer_front(answer), answer->size);
+    if (client_is_stream(client) && reply->size <= SCRIPT_LOGGED_BYTES_MAX &&
+        node_may_log_literal(node, reply->size))
+        node_log_literal(node, buffer_front(reply), reply->size);
 }
 
 /* Makes one command of the program's writes, which it borrows. */
-static void make_command(struct node *node, struct kv_record *record)
+static void make_record(struct node *node, struct kv_record *record)
 {
     struct node_scripts *scripts = &node->scripts;
-    const struct node_program *program = &scripts->program;
+    const struct node_script_run *run = &scripts->run;
     const struct command_input input = { .value_max = node->config->limits.value_bytes };
 
     op_begin(&input, &scripts->scratch, KV_OP_MULTI);
-    scripts->scratch.op.arguments = buffer_front(&program->calls);
-    scripts->scratch.op.arguments_size = program->calls.size;
-    scripts->scratch.op.count = program->count;
+    scripts->scratch.op.arguments = buffer_front(&run->writes);
+    scripts->scratch.op.arguments_size = run->writes.size;
+    scripts->scratch.op.count = run->count;
     *record = kv_record_of(&scripts->scratch.op);
 }
 
 /* Makes the command of a program that has written nothing and has seen ahead. It moves the log clock,
  * and lacks the request's identity, which would say that it has written (in_doubt.h). Returns false
  * if the disks have no room for it. */
-static bool make_clock_command(struct node *node, struct kv_record *record)
+static bool make_clock_record(struct node *node, struct kv_record *record)
 {
-    node_log_saying(node, (const uint8_t *)"", 0);
-    make_command(node, record);
+    node_log_literal(node, (const uint8_t *)"", 0);
+    make_record(node, record);
     return node_why_no_room(node, kv_record_size(record)) == NULL;
 }
 
@@ -292,17 +292,17 @@ const char node_script_cannot_expire[] =
     "a key has expired, but the disks have no room to log that";
 
 bool node_make_script_record(struct node *node, const struct client *client,
-                             const struct buffer *answer, struct kv_record *record)
+                             const struct buffer *reply, struct kv_record *record)
 {
-    const struct node_program *program = &node->scripts.program;
+    const struct node_script_run *run = &node->scripts.run;
 
-    if (program->count == 0)
-        return !has_seen_ahead(node) || make_clock_command(node, record);
-    log_answer(node, client, answer);
-    make_command(node, record);
-    record->has_identity = program->identity.has_identity;
-    record->client = program->identity.client;
-    record->sequence = program->identity.sequence;
+    if (run->count == 0)
+        return !has_seen_ahead(node) || make_clock_record(node, record);
+    log_reply(node, client, reply);
+    make_record(node, record);
+    record->has_identity = run->identity.has_identity;
+    record->client = run->identity.client;
+    record->sequence = run->identity.sequence;
     return true;
 }
 
@@ -310,48 +310,48 @@ bool node_make_script_record(struct node *node, const struct client *client,
  * (server/client/forward_codec.h): if this leader is deposed, the next one gets it (step_down.h). The node that
  * forwards a request has that itself. */
 static void push(struct node *node, struct pending_list *list, struct pending_request *pending,
-                 const struct request *request, const struct buffer *answer)
+                 const struct request *request, const struct buffer *reply)
 {
     const struct forward_codec_request kept = forward_codec_make_request(request);
     uint32_t front = client_is_stream(pending->client) ? sizeof front : (uint32_t)kept.size;
 
-    pending->asked_size = front + (uint32_t)answer->size;
+    pending->size = front + (uint32_t)reply->size;
     uint8_t *bytes = pending_list_add(list, pending);
     if (front == kept.size)
         forward_codec_encode_request(&kept, bytes, &node->steps);
     else
         store_u32(bytes, front);
-    steps_copy(&node->steps, bytes + front, buffer_front(answer), answer->size);
+    steps_copy(&node->steps, bytes + front, buffer_front(reply), reply->size);
 }
 
 /* The calls may have hundreds of megabytes, so they are copied first, in pieces. */
-static void add_command(struct node *node, const struct kv_record *record)
+static void add_record(struct node *node, const struct kv_record *record)
 {
     struct buffer *commands = &node->scripts.commands;
     const size_t size = kv_record_size(record);
-    const struct kv_cost cost = node_program_cost(node);
+    const struct kv_cost cost = node_script_run_cost(node);
 
-    node_count_record(&node->waiting, size, &cost);
+    node_count_record(&node->pending, size, &cost);
     buffer_must_reserve(commands, size);
     buffer_added(commands, encode_record(record, buffer_end(commands), &node->steps));
 }
 
-void node_keep_script_answer(struct node *node, const struct pending_request *pending,
-                             const struct request *request, const struct kv_record *record,
-                             const struct buffer *answer)
+void node_keep_script_reply(struct node *node, const struct pending_request *pending,
+                            const struct request *request, const struct kv_record *record,
+                            const struct buffer *reply)
 {
     struct node_scripts *scripts = &node->scripts;
     struct pending_request kept = *pending;
 
-    kept.is_write = scripts->program.count > 0;
-    if (!kept.is_write && scripts->ops.count == 0) {
-        push(node, &node_collecting_round(&node->waiting)->ops, &kept, request, answer);
+    kept.is_write = scripts->run.count > 0;
+    if (!kept.is_write && scripts->requests.count == 0) {
+        push(node, &node_collecting_round(&node->pending)->requests, &kept, request, reply);
         return;
     }
-    push(node, &scripts->ops, &kept, request, answer);
-    client_set_cookie(pending->client, node->waiting.batch_last);
+    push(node, &scripts->requests, &kept, request, reply);
+    client_set_cookie(pending->client, node->pending.batch_last);
     if (kept.is_write)
-        add_command(node, record);
+        add_record(node, record);
 }
 
 /* Lets the script wait until it can run. It is refused if nothing commits, or if a full disk keeps
@@ -369,7 +369,7 @@ static enum client_verdict hold(struct node *node, struct client *client,
     if (why != NULL && (node->commits.are_stalled || error == REPLY_NO_SPACE))
         return node_refuse(client, request, error, why,
                            error == REPLY_BUSY ? &node->counters.busy : &node->counters.no_space);
-    node->scripts.some_wait = node->scripts.some_wait_again = true;
+    node->scripts.some_are_held = node->scripts.some_are_held_again = true;
     return CLIENT_HELD;
 }
 
@@ -378,55 +378,55 @@ enum client_verdict node_take_script(struct node *node, struct client *client,
                                      const struct kv_record *identity)
 {
     struct node_scripts *scripts = &node->scripts;
-    struct buffer answer = { 0 };
+    struct buffer reply = { 0 };
     struct kv_record record;
 
     if (script_is_kill(request))
         return node_kill_script(node, client, request);
     if (!node_takes_ops(node) || !begin(node))
         return hold(node, client, request);
-    node_begin_program(node, client, request);
-    scripts->program.identity = *identity;
-    node_run_program(node, &request->op, &answer);
-    const char *limit = scripts->program.budget.reached;
+    node_begin_script_run(node, client, request);
+    scripts->run.identity = *identity;
+    node_run_script(node, &request->op, &reply);
+    const char *limit = scripts->run.budget.reached;
     if (limit == script_too_slow) {
         scripts->turn = SCRIPTS_DONE;
-        buffer_release(&answer);
+        buffer_release(&reply);
         return node_take_long_script(node, client, request);
     }
     if (limit != NULL) {
-        scripts->program.count = 0;
+        scripts->run.count = 0;
         client_note_limit(client, &request->op, limit);
     }
-    const bool has_room = limit != NULL || node_make_script_record(node, client, &answer, &record);
+    const bool has_room = limit != NULL || node_make_script_record(node, client, &reply, &record);
     if (has_room) {
         const struct pending_request pending = node_make_pending(node, client, request);
-        node_keep_script_answer(node, &pending, request, &record, &answer);
-        if (scripts->program.count > 0)
-            node_serve_behind(node, &scripts->scratch.op);
+        node_keep_script_reply(node, &pending, request, &record, &reply);
+        if (scripts->run.count > 0)
+            node_wake_after(node, &scripts->scratch.op);
     }
-    scripts->answer_bytes += answer.size;
+    scripts->reply_bytes += reply.size;
     if (limit != NULL || os_now_ns(node->os) - scripts->began_ns > TURN_NS ||
-        scripts->answer_bytes > TURN_ANSWER_BYTES ||
+        scripts->reply_bytes > TURN_REPLY_BYTES ||
         scripts->commands.size > node->config->limits.batch_bytes ||
         node_bytes_ahead(node) > node->config->limits.uncommitted_bytes)
         scripts->turn = SCRIPTS_DONE;
-    buffer_release(&answer);
+    buffer_release(&reply);
     if (!has_room)
         return node_refuse(client, request, REPLY_UNAVAILABLE, node_script_cannot_expire,
                            &node->counters.unavailable);
     return CLIENT_PENDING;
 }
 
-void node_answer_script(struct node *node, const struct pending_list *list,
-                        const struct pending_request *pending)
+void node_reply_to_script(struct node *node, const struct pending_list *list,
+                          const struct pending_request *pending)
 {
     struct kv_listener listener = client_listener(pending->client);
-    const uint8_t *bytes = pending_list_asked(list, pending);
+    const uint8_t *bytes = pending_list_bytes(list, pending);
     uint32_t front = load_u32(bytes);
 
     if (!pending->noreply)
-        answer_tell(bytes + front, pending->asked_size - front, &listener);
+        answer_tell(bytes + front, pending->size - front, &listener);
     node_complete_streamed(node, pending);
 }
 
@@ -443,8 +443,8 @@ void node_end_scripts(struct node *node)
     give_back(&scripts->scratch);
     give_back(&scripts->whole);
     if (!node_runs_long_script(node)) {
-        buffer_take(&scripts->program.calls, scripts->program.calls.size);
-        buffer_let_go(&scripts->program.calls);
+        buffer_take(&scripts->run.writes, scripts->run.writes.size);
+        buffer_let_go(&scripts->run.writes);
     }
 
     if (scripts->turn == SCRIPTS_WAIT)
@@ -452,7 +452,7 @@ void node_end_scripts(struct node *node)
     if (scripts->turn != SCRIPTS_MAY_RUN)
         kv_overlay_end(scripts->overlay);
     scripts->turn = SCRIPTS_MAY_RUN;
-    scripts->some_wait = scripts->some_wait_again;
+    scripts->some_are_held = scripts->some_are_held_again;
 }
 
 void node_scripts_release(struct node *node)
@@ -463,7 +463,7 @@ void node_scripts_release(struct node *node)
     scripts_free(scripts->interpreter);
     command_scratch_release(&scripts->scratch);
     command_scratch_release(&scripts->whole);
-    buffer_release(&scripts->program.calls);
+    buffer_release(&scripts->run.writes);
     buffer_release(&scripts->commands);
-    pending_list_release(&scripts->ops);
+    pending_list_release(&scripts->requests);
 }

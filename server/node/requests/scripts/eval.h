@@ -36,12 +36,12 @@ struct node;
 #define SCRIPT_SHARED_BYTES_MAX (KV_VALUE_SIZE_MAX / 2)
 
 /* A program: one EVAL, or one EXEC with scripts and calls. */
-struct node_program {
+struct node_script_run {
     struct scripts *interpreter;
     const struct client *client;
     const struct acl *rights;  /* of its user; NULL: all */
     struct kv_record identity; /* node_identify() */
-    struct buffer calls;       /* its writes, encoded as the arguments of one call */
+    struct buffer writes;      /* its writes, encoded as the arguments of one call */
     uint32_t count, argument_count;
     struct kv_cost cost; /* the sum of their bounds */
     uint64_t unheld;     /* its part that the draft does not hold */
@@ -67,19 +67,19 @@ struct node_scripts {
     struct kv_overlay *overlay;
     /* `scratch` is for the current call. `whole` is for a request whose own calls use `scratch`. */
     struct command_scratch scratch, whole;
-    struct node_program program;
+    struct node_script_run run;
 
     enum node_script_turn turn;
-    bool some_wait;              /* scripts wait for a turn in which they can run */
-    bool some_wait_again;        /* the same, since this turn began */
+    bool some_are_held;          /* scripts wait for a turn in which they can run */
+    bool some_are_held_again;    /* the same, since this turn began */
     uint64_t clock_ms, began_ns; /* the draft's log clock, and when it was begun */
 
     /* The scripts' part of this turn's entry, which comes first: commands and operations. */
     struct buffer commands;
-    struct pending_list ops;
-    size_t answer_bytes;
+    struct pending_list requests;
+    size_t reply_bytes;
     uint32_t notes;
-    int64_t requests; /* commands so far, for numbers that differ (struct command_input) */
+    int64_t command_count; /* commands so far, for numbers that differ (struct command_input) */
 };
 
 /* Call it once a turn, before clients are read. */
@@ -95,11 +95,11 @@ bool node_scripts_are_busy(const struct node *node);
  * appends its answer to `answer`. Returns false, and appends nothing, if it writes or reaches a limit.
  * For a node that does not lead. */
 bool node_read_by_script(struct node *node, const struct client *client,
-                         const struct request *request, uint64_t clock_ms, struct buffer *answer);
+                         const struct request *request, uint64_t clock_ms, struct buffer *reply);
 /* Sends the answer to `op` that was kept in `list`, since the state that the script has seen is
  * certain now. */
-void node_answer_script(struct node *node, const struct pending_list *list,
-                        const struct pending_request *pending);
+void node_reply_to_script(struct node *node, const struct pending_list *list,
+                          const struct pending_request *pending);
 /* Call it when the turn's batch has been proposed, or will not be. */
 void node_end_scripts(struct node *node);
 void node_scripts_release(struct node *node);
@@ -108,37 +108,37 @@ void node_scripts_release(struct node *node);
 
 struct scripts *node_new_interpreter(struct node *node);
 void node_begin_overlay(struct node *node, uint64_t clock_ms);
-void node_begin_program(struct node *node, const struct client *client,
-                        const struct request *request);
-void node_run_program(struct node *node, const struct kv_op *op, struct buffer *answer);
+void node_begin_script_run(struct node *node, const struct client *client,
+                           const struct request *request);
+void node_run_script(struct node *node, const struct kv_op *op, struct buffer *reply);
 /* Makes the command of a program that has reached no limit, if it needs one: then its `count` is not
  * 0. Returns false if the program must be refused, with node_script_cannot_expire. */
 bool node_make_script_record(struct node *node, const struct client *client,
-                             const struct buffer *answer, struct kv_record *record);
+                             const struct buffer *reply, struct kv_record *record);
 extern const char node_script_cannot_expire[];
 /* Adds the command to the turn's batch, and keeps the answer until the state that the program has
  * seen is certain. */
-void node_keep_script_answer(struct node *node, const struct pending_request *pending,
-                             const struct request *request, const struct kv_record *record,
-                             const struct buffer *answer);
+void node_keep_script_reply(struct node *node, const struct pending_request *pending,
+                            const struct request *request, const struct kv_record *record,
+                            const struct buffer *reply);
 
 /* -- redis_call.c ---------------------------------------------------------------------------- */
 
 extern const struct script_host node_script_host; /* without `context`, the node, and `seed` */
 /* The number of bytes by which an answer may still grow. */
-uint64_t node_answer_room(const struct node *node, const struct buffer *answer);
+uint64_t node_reply_room(const struct node *node, const struct buffer *reply);
 /* Carries out a call of the program on the draft, and appends its answer to `answer`. The answer is
  * complete unless the program has reached a limit. */
-void node_carry_out(struct node *node, const struct kv_op *op, struct buffer *answer);
+void node_script_execute(struct node *node, const struct kv_op *op, struct buffer *reply);
 /* The cost of all writes of the program, while its draft lasts. */
-struct kv_cost node_program_cost(const struct node *node);
+struct kv_cost node_script_run_cost(const struct node *node);
 /* Whether the log, the store and the disk have room for them. A program cannot wait once it runs, so
  * the last one of a turn may take the entry past UncommittedBytes. */
-bool node_program_has_room(const struct node *node);
+bool node_script_run_has_room(const struct node *node);
 extern const char node_script_out_of_room[]; /* the error */
 /* Adds these bytes to what the program writes. They change nothing in the store. */
-bool node_may_log_saying(const struct node *node, size_t size);
-void node_log_saying(struct node *node, const uint8_t *bytes, size_t size);
+bool node_may_log_literal(const struct node *node, size_t size);
+void node_log_literal(struct node *node, const uint8_t *bytes, size_t size);
 
 /* -- script_cache.c --------------------------------------------------------------------------- */
 

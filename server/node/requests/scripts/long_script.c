@@ -17,7 +17,7 @@ static const char interrupted[] = "ERR the script was interrupted"; /* no client
 
 bool node_has_long_script(const struct node *node)
 {
-    return node->long_script.ops.count > 0;
+    return node->long_script.requests.count > 0;
 }
 
 bool node_runs_long_script(const struct node *node)
@@ -33,9 +33,10 @@ enum client_verdict node_take_long_script(struct node *node, struct client *clie
     struct pending_request pending = node_make_pending(node, client, request);
 
     assert(!node_has_long_script(node));
-    pending.asked_size = (uint32_t)kept.size;
-    forward_codec_encode_request(&kept, pending_list_add(&script->ops, &pending), &node->steps);
-    script->identity = node->scripts.program.identity;
+    pending.size = (uint32_t)kept.size;
+    forward_codec_encode_request(&kept, pending_list_add(&script->requests, &pending),
+                                 &node->steps);
+    script->identity = node->scripts.run.identity;
     script->began_ns = 0;
     script->is_busy = false;
     return CLIENT_PENDING;
@@ -43,11 +44,11 @@ enum client_verdict node_take_long_script(struct node *node, struct client *clie
 
 /* -- On its own stack -------------------------------------------------------------------------- */
 
-static void run(void *context)
+static void run_on_stack(void *context)
 {
     struct node *node = context;
 
-    node_run_program(node, &node->long_script.request.op, &node->long_script.answer);
+    node_run_script(node, &node->long_script.request.op, &node->long_script.reply);
 }
 
 static void breathe(void *context)
@@ -73,20 +74,20 @@ static void free_interpreter(struct node_long_script *script)
 static void begin(struct node *node)
 {
     struct node_long_script *script = &node->long_script;
-    struct node_program *program = &node->scripts.program;
+    struct node_script_run *run = &node->scripts.run;
 
     script->interpreter = node_new_interpreter(node);
-    script->stack = os_stack_new(node->os, run, node);
+    script->stack = os_stack_new(node->os, run_on_stack, node);
     if (script->stack == NULL)
         abort();
     if (script->began_ns == 0)
         script->began_ns = node->now_ns;
     node_begin_overlay(node, log_clock_ms(&node->clock, node->now_ns));
-    node_begin_program(node, script->ops.ops[0].client, &script->request);
-    program->interpreter = script->interpreter;
-    program->identity = script->identity;
-    program->budget.on_late = breathe;
-    program->budget.pause = pause_run;
+    node_begin_script_run(node, script->requests.items[0].client, &script->request);
+    run->interpreter = script->interpreter;
+    run->identity = script->identity;
+    run->budget.on_late = breathe;
+    run->budget.pause = pause_run;
 }
 
 /* The draft is not kept for the next script, since its tables may have grown large. */
@@ -96,8 +97,8 @@ static void end_run(struct node *node)
 
     os_stack_free(node->os, script->stack);
     script->stack = NULL;
-    buffer_release(&script->answer);
-    buffer_release(&node->scripts.program.calls);
+    buffer_release(&script->reply);
+    buffer_release(&node->scripts.run.writes);
     kv_overlay_end(node->scripts.overlay);
     kv_overlay_free(node->scripts.overlay);
     node->scripts.overlay = NULL;
@@ -106,7 +107,7 @@ static void end_run(struct node *node)
 /* Lets the program see that it has reached a limit, and return. */
 static void unwind(struct node *node, const char *limit)
 {
-    node->scripts.program.budget.reached = limit;
+    node->scripts.run.budget.reached = limit;
     const bool has_returned = os_stack_run(node->os, node->long_script.stack);
     assert(has_returned);
     (void)has_returned;
@@ -123,20 +124,20 @@ void node_interrupt_script(struct node *node)
 /* The script has been answered, or waits for its answer elsewhere. */
 static void forget(struct node *node)
 {
-    pending_list_clear(&node->long_script.ops);
+    pending_list_clear(&node->long_script.requests);
     clients_offer_held(node->clients);
 }
 
-static void answer_with_error(struct node *node, const char *text)
+static void reply_with_error(struct node *node, const char *text)
 {
-    const struct pending_request *pending = &node->long_script.ops.ops[0];
+    const struct pending_request *pending = &node->long_script.requests.items[0];
     const struct kv_listener listener = client_listener(pending->client);
-    struct buffer answer = { 0 };
+    struct buffer reply = { 0 };
 
-    answer_put_error(&answer, text);
+    answer_put_error(&reply, text);
     if (!pending->noreply)
-        answer_tell(buffer_front(&answer), answer.size, &listener);
-    buffer_release(&answer);
+        answer_tell(buffer_front(&reply), reply.size, &listener);
+    buffer_release(&reply);
     node_complete_streamed(node, pending);
     forget(node);
 }
@@ -145,26 +146,26 @@ static void answer_with_error(struct node *node, const char *text)
 static void finish(struct node *node)
 {
     struct node_long_script *script = &node->long_script;
-    const struct node_program *program = &node->scripts.program;
-    const struct pending_request *pending = &script->ops.ops[0];
-    const char *limit = program->budget.reached;
+    const struct node_script_run *run = &node->scripts.run;
+    const struct pending_request *pending = &script->requests.items[0];
+    const char *limit = run->budget.reached;
     struct kv_record record;
 
-    if (limit == NULL && program->count > 0 && !node_program_has_room(node))
+    if (limit == NULL && run->count > 0 && !node_script_run_has_room(node))
         limit = node_script_out_of_room; /* it has filled since the last write */
     if (script->is_busy)
         logger_write(&node->logger, LOGGER_INFO, "long script ended",
                      "ms=%" PRIu64 " writes=%" PRIu32,
                      (uint64_t)((node->now_ns - script->began_ns) / NODE_NS_PER_MS),
-                     limit == NULL ? program->count : 0);
+                     limit == NULL ? run->count : 0);
     if (limit != NULL) {
         client_note_limit(pending->client, &script->request.op, limit);
         end_run(node);
-        answer_with_error(node, limit);
+        reply_with_error(node, limit);
         return;
     }
-    if (node_make_script_record(node, pending->client, &script->answer, &record))
-        node_keep_script_answer(node, pending, &script->request, &record, &script->answer);
+    if (node_make_script_record(node, pending->client, &script->reply, &record))
+        node_keep_script_reply(node, pending, &script->request, &record, &script->reply);
     else
         node_refuse_read(node, pending, node_script_cannot_expire);
     end_run(node);
@@ -175,7 +176,7 @@ static void finish(struct node *node)
 /* Another node's client is not answered: its stream ends, and it goes to the next leader. */
 static void give_up(struct node *node)
 {
-    struct pending_request *pending = &node->long_script.ops.ops[0];
+    struct pending_request *pending = &node->long_script.requests.items[0];
 
     if (client_is_stream(pending->client)) {
         client_refuse_more(pending->client);
@@ -191,13 +192,13 @@ static void give_up(struct node *node)
 static bool is_next(const struct node *node)
 {
     return node_has_long_script(node) &&
-           client_outstanding(node->long_script.ops.ops[0].client) == 1;
+           client_outstanding(node->long_script.requests.items[0].client) == 1;
 }
 
 static bool may_begin(const struct node *node)
 {
     return is_next(node) && node->raft.transfer_to == RAFT_NODE_NONE &&
-           node->applied_index == node->raft.last_index && node->waiting.commands == 0;
+           node->applied_index == node->raft.last_index && node->pending.commands == 0;
 }
 
 bool node_long_script_is_due(const struct node *node)
@@ -221,7 +222,7 @@ static void run_slice(struct node *node)
                      "hint=\"SCRIPT KILL ends it without any effect\"");
         clients_offer_held(node->clients);
     }
-    node->scripts.program.budget.until_ns = os_now_ns(node->os) + SLICE_NS;
+    node->scripts.run.budget.until_ns = os_now_ns(node->os) + SLICE_NS;
     if (has_taken(node, node->config->limits.script_ms))
         unwind(node, too_long);
     else if (!os_stack_run(node->os, script->stack))
@@ -235,12 +236,12 @@ static void try_to_begin(struct node *node)
 
     if (!may_begin(node))
         return;
-    const struct pending_request *pending = &script->ops.ops[0];
-    forward_codec_read_request(pending_list_asked(&script->ops, pending), &script->request);
-    if (node_has_rights(node, script->request.acl_hash))
+    const struct pending_request *pending = &script->requests.items[0];
+    forward_codec_read_request(pending_list_bytes(&script->requests, pending), &script->request);
+    if (node_acl_is_current(node, script->request.acl_hash))
         begin(node);
     else
-        answer_with_error(node, node_lost_rights);
+        reply_with_error(node, node_acl_changed_error);
 }
 
 void node_long_script_turn(struct node *node)
@@ -262,12 +263,12 @@ void node_long_script_release(struct node *node)
 {
     node_interrupt_script(node);
     free_interpreter(&node->long_script);
-    pending_list_release(&node->long_script.ops);
+    pending_list_release(&node->long_script.requests);
 }
 
 /* -- Other requests ---------------------------------------------------------------------------- */
 
-bool node_is_behind_script(const struct request *request)
+bool node_is_held_by_script(const struct request *request)
 {
     switch (request->type) {
     case REQUEST_OP:
@@ -285,15 +286,15 @@ bool node_is_behind_script(const struct request *request)
 }
 
 /* A client that gets no reply would not know that its write is lost. */
-enum client_verdict node_wait_behind_script(struct node *node, struct client *client,
-                                            const struct request *request)
+enum client_verdict node_hold_for_script(struct node *node, struct client *client,
+                                         const struct request *request)
 {
     if (!node->long_script.is_busy || request->noreply || request->may_be_held)
         return CLIENT_HELD;
     if (!client_speaks_resp(client) && !client_is_stream(client))
         return node_refuse(client, request, REPLY_BUSY, &SCRIPT_BUSY[sizeof "BUSY"],
                            &node->counters.busy);
-    const enum client_verdict verdict = node_tell_error(client, request, SCRIPT_BUSY);
+    const enum client_verdict verdict = node_reply_error(client, request, SCRIPT_BUSY);
     node->counters.busy += verdict == CLIENT_ANSWERED;
     return verdict;
 }
@@ -301,16 +302,16 @@ enum client_verdict node_wait_behind_script(struct node *node, struct client *cl
 enum client_verdict node_kill_script(struct node *node, struct client *client,
                                      const struct request *request)
 {
-    struct buffer answer = { 0 };
+    struct buffer reply = { 0 };
 
     if (client_outstanding(client) != 0)
         return CLIENT_LATER;
     if (!node_runs_long_script(node))
-        return node_tell_error(client, request, "NOTBUSY No scripts in execution right now.");
+        return node_reply_error(client, request, "NOTBUSY No scripts in execution right now.");
     unwind(node, killed);
     finish(node);
-    answer_put(&answer, &(struct kv_reply){ .type = KV_REPLY_OK });
-    const enum client_verdict verdict = node_answer_pieces(client, request, &answer);
-    buffer_release(&answer);
+    answer_put(&reply, &(struct kv_reply){ .type = KV_REPLY_OK });
+    const enum client_verdict verdict = node_reply_elements(client, request, &reply);
+    buffer_release(&reply);
     return verdict;
 }

@@ -27,15 +27,15 @@ struct node;
 #define LONG_SCRIPT_BUSY_MS 5000
 
 struct node_long_script {
-    struct pending_list ops;   /* one, with the encoded request; none: there is no long script */
-    struct kv_record identity; /* node_identify() */
-    uint64_t began_ns;         /* of its first run; 0: there was none */
-    bool is_busy;              /* it has taken LONG_SCRIPT_BUSY_MS */
+    struct pending_list requests; /* one, with the encoded request; none: there is no long script */
+    struct kv_record identity;    /* node_identify() */
+    uint64_t began_ns;            /* of its first run; 0: there was none */
+    bool is_busy;                 /* it has taken LONG_SCRIPT_BUSY_MS */
 
     /* While it runs. */
     struct os_stack *stack; /* NULL: it does not */
     struct request request;
-    struct buffer answer;
+    struct buffer reply;
     struct scripts *interpreter; /* freed in the turn after the end, when the answer has left */
 };
 
@@ -48,9 +48,9 @@ enum client_verdict node_take_long_script(struct node *node, struct client *clie
                                           const struct request *request);
 /* Whether the request cannot be taken while there is a long script. The second lets it wait, or
  * refuses it. */
-bool node_is_behind_script(const struct request *request);
-enum client_verdict node_wait_behind_script(struct node *node, struct client *client,
-                                            const struct request *request);
+bool node_is_held_by_script(const struct request *request);
+enum client_verdict node_hold_for_script(struct node *node, struct client *client,
+                                         const struct request *request);
 /* SCRIPT KILL, at the leader. */
 enum client_verdict node_kill_script(struct node *node, struct client *client,
                                      const struct request *request);

@@ -14,29 +14,29 @@
 #define NOTES_MAX 10 /* lines of redis.log() in a turn */
 #define KEYS_A_PART 512u
 /* A draft may take as much memory as the store, and this much in any case. */
-#define DRAFT_BYTES_MIN (UINT64_C(1) << 30)
+#define OVERLAY_BYTES_MIN (UINT64_C(1) << 30)
 
 /* Answers TIME: seconds and microseconds, as bulk strings. */
-static void tell_time(struct node *node, struct buffer *answer)
+static void reply_time(struct node *node, struct buffer *reply)
 {
     const uint64_t us = os_wall_us(node->os);
     const uint64_t numbers[] = { us / 1000000, us % 1000000 };
     char text[32];
 
-    answer_put(answer, &(struct kv_reply){ .type = KV_REPLY_ARRAY, .number = 2 });
+    answer_put(reply, &(struct kv_reply){ .type = KV_REPLY_ARRAY, .number = 2 });
     for (int i = 0; i < 2; i++) {
         int size = snprintf(text, sizeof text, "%" PRIu64, numbers[i]);
-        answer_put(answer, &(struct kv_reply){ .type = KV_REPLY_BYTES,
-                                               .bytes = (const uint8_t *)text,
-                                               .size = (uint32_t)size });
+        answer_put(reply, &(struct kv_reply){ .type = KV_REPLY_BYTES,
+                                              .bytes = (const uint8_t *)text,
+                                              .size = (uint32_t)size });
     }
 }
 
-uint64_t node_answer_room(const struct node *node, const struct buffer *answer)
+uint64_t node_reply_room(const struct node *node, const struct buffer *reply)
 {
     const uint64_t most = node_reply_max(node);
 
-    return answer->size < most ? most - answer->size : 0;
+    return reply->size < most ? most - reply->size : 0;
 }
 
 /* Returns the limit that the program would exceed with `size` more bytes of writes that have so many
@@ -44,16 +44,16 @@ uint64_t node_answer_room(const struct node *node, const struct buffer *answer)
 static const char *why_too_much(const struct node *node, size_t size, uint32_t arguments,
                                 const struct kv_cost *cost)
 {
-    const struct node_program *program = &node->scripts.program;
-    const size_t all = KV_OP_HEADER_SIZE + program->calls.size + kv_argument_size(size);
+    const struct node_script_run *run = &node->scripts.run;
+    const size_t all = KV_OP_HEADER_SIZE + run->writes.size + kv_argument_size(size);
 
     if (node->identity.feature_level < ENTRY_LEVEL_0_3 &&
-        (program->argument_count + arguments + 1 > KV_OP_ARGUMENTS_MAX ||
+        (run->argument_count + arguments + 1 > KV_OP_ARGUMENTS_MAX ||
          all > SCRIPT_SHARED_BYTES_MAX))
         return "ERR until all nodes are upgraded, a script writes at most 65536 commands, keys and "
                "values, and 32 MiB";
     if (node_stalls_older(node,
-                          kv_overlay_work(node->scripts.overlay) + cost->work - program->cost.work))
+                          kv_overlay_work(node->scripts.overlay) + cost->work - run->cost.work))
         return node_too_much_for_older;
     if (all > SCRIPT_SHARED_BYTES_MAX && !node_runs_long_script(node))
         return script_too_slow; /* it needs an entry of its own */
@@ -65,7 +65,7 @@ static const char *why_too_much(const struct node *node, size_t size, uint32_t a
 static struct kv_cost lower_growth(const struct node *node, struct kv_cost cost, uint64_t more)
 {
     const uint64_t known =
-        kv_overlay_bytes(node->scripts.overlay).keys + node->scripts.program.unheld + more;
+        kv_overlay_bytes(node->scripts.overlay).keys + node->scripts.run.unheld + more;
 
     cost.grown = known < cost.grown ? known : cost.grown;
     return cost;
@@ -82,9 +82,9 @@ static uint64_t unheld_by(const struct node *node, const struct kv_op *op,
     return bytes.keys + bytes.pages;
 }
 
-struct kv_cost node_program_cost(const struct node *node)
+struct kv_cost node_script_run_cost(const struct node *node)
 {
-    return lower_growth(node, node->scripts.program.cost,
+    return lower_growth(node, node->scripts.run.cost,
                         kv_overlay_bytes(node->scripts.overlay).pages);
 }
 
@@ -100,9 +100,9 @@ static bool is_full_for(const struct node *node, size_t size, uint64_t grown,
     const struct kv_record written = {
         .type = KV_RECORD_OP,
         .has_identity = true, /* if it was forwarded */
-        .value_size = (uint32_t)(node->scripts.program.calls.size + size + KV_OP_HEADER_SIZE),
+        .value_size = (uint32_t)(node->scripts.run.writes.size + size + KV_OP_HEADER_SIZE),
     };
-    const uint64_t overtaken = node_overtaken_bytes(&node->waiting, sum);
+    const uint64_t overtaken = node_overtaken_bytes(&node->pending, sum);
 
     if (overtaken == 0 && node_why_no_space(node, &written, sum) == NULL)
         return false;
@@ -111,142 +111,142 @@ static bool is_full_for(const struct node *node, size_t size, uint64_t grown,
     return node_why_no_space(node, &written, &cost) != NULL;
 }
 
-bool node_program_has_room(const struct node *node)
+bool node_script_run_has_room(const struct node *node)
 {
-    return !is_full_for(node, 0, 0, &node->scripts.program.cost);
+    return !is_full_for(node, 0, 0, &node->scripts.run.cost);
 }
 
-bool node_may_log_saying(const struct node *node, size_t size)
+bool node_may_log_literal(const struct node *node, size_t size)
 {
-    const struct kv_cost *sum = &node->scripts.program.cost;
+    const struct kv_cost *sum = &node->scripts.run.cost;
 
     size = KV_OP_HEADER_SIZE + kv_argument_size(size);
     return why_too_much(node, size, 1, sum) == NULL && !is_full_for(node, size, 0, sum);
 }
 
 /* Adds the call to those that enter the log. */
-static void keep_call(struct node_program *program, const struct kv_op *op)
+static void keep_op(struct node_script_run *run, const struct kv_op *op)
 {
     size_t size = kv_argument_size(kv_op_size(op));
 
-    buffer_must_reserve(&program->calls, size);
-    kv_op_encode_argument(op, buffer_end(&program->calls));
-    buffer_added(&program->calls, size);
-    program->count++;
-    program->argument_count += op->count + 1;
+    buffer_must_reserve(&run->writes, size);
+    kv_op_encode_argument(op, buffer_end(&run->writes));
+    buffer_added(&run->writes, size);
+    run->count++;
+    run->argument_count += op->count + 1;
 }
 
-void node_log_saying(struct node *node, const uint8_t *bytes, size_t size)
+void node_log_literal(struct node *node, const uint8_t *bytes, size_t size)
 {
-    const struct kv_argument said = { bytes, (uint32_t)size };
+    const struct kv_argument literal = { bytes, (uint32_t)size };
     const struct command_input input = { .value_max = node->config->limits.value_bytes };
     struct command_scratch *scratch = &node->scripts.scratch;
     struct request request = { 0 };
 
     op_begin(&input, scratch, KV_OP_LITERAL);
-    command_add(scratch, &said);
+    command_add(scratch, &literal);
     const char *error = op_make(scratch, &request);
     assert(error == NULL);
     (void)error;
-    keep_call(&node->scripts.program, &request.op);
+    keep_op(&node->scripts.run, &request.op);
 }
 
 /* The program goes on, and may hide the error. */
-static void refuse_call(struct node *node, const struct kv_op *op, const char *error,
-                        struct buffer *answer)
+static void refuse_op(struct node *node, const struct kv_op *op, const char *error,
+                      struct buffer *reply)
 {
-    client_note_limit(node->scripts.program.client, op, error);
-    answer_put_error(answer, error);
+    client_note_limit(node->scripts.run.client, op, error);
+    answer_put_error(reply, error);
 }
 
 /* Whether the program may make this write. If there is no room, and a script that has written
  * nothing yet makes the call, only this call fails; otherwise the program ends. So a transaction is
  * not done in part. `sum` is the cost of all its writes, this one included. */
 static bool may_write(struct node *node, const struct kv_op *op, const struct kv_cost *cost,
-                      const struct kv_cost *sum, struct buffer *answer)
+                      const struct kv_cost *sum, struct buffer *reply)
 {
     const char *full = node_script_out_of_room;
-    struct node_program *program = &node->scripts.program;
+    struct node_script_run *run = &node->scripts.run;
     const char *limit = why_too_much(node, kv_op_size(op), op->count, sum);
 
     if (limit == NULL && !is_full_for(node, kv_op_size(op), cost->grown, sum))
         return true;
-    if (limit == NULL && program->count == 0 && program->runs_script)
-        refuse_call(node, op, full, answer);
+    if (limit == NULL && run->count == 0 && run->runs_script)
+        refuse_op(node, op, full, reply);
     else
-        program->budget.reached = limit == NULL ? full : limit;
+        run->budget.reached = limit == NULL ? full : limit;
     return false;
 }
 
 /* -- Answers ----------------------------------------------------------------------------------- */
 
 /* Receives the answer of a call. Pieces after the program has reached a limit are dropped. */
-struct hearing {
+struct collector {
     const struct clients *clients;
     struct script_budget *budget;
-    struct buffer *answer;
+    struct buffer *reply;
     uint64_t reply_max; /* bytes */
 };
 
-static void hear(void *context, const struct kv_reply *told)
+static void collect(void *context, const struct kv_reply *given)
 {
-    const struct hearing *hearing = context;
-    struct kv_reply counted = *told, *piece = &counted;
+    const struct collector *collector = context;
+    struct kv_reply counted = *given, *element = &counted;
 
-    clients_count_subscribers(hearing->clients, piece);
-    if (hearing->answer->size + piece->size > hearing->reply_max)
-        hearing->budget->reached = script_answer_too_long;
-    if (script_spend(hearing->budget, 1 + piece->size / SCRIPT_BYTES_A_STEP))
-        answer_put(hearing->answer, piece);
+    clients_count_subscribers(collector->clients, element);
+    if (collector->reply->size + element->size > collector->reply_max)
+        collector->budget->reached = script_answer_too_long;
+    if (script_spend(collector->budget, 1 + element->size / SCRIPT_BYTES_A_STEP))
+        answer_put(collector->reply, element);
 }
 
 /* -- Calls ------------------------------------------------------------------------------------- */
 
 /* KEYS is carried out as a scan. The answer to a scan begins with two additional pieces: an array
  * and the cursor. */
-#define SCAN_PIECES 2
+#define SCAN_ELEMENTS 2
 
 struct parts {
     int64_t cursor;
-    int pieces;            /* pieces of this part so far, from -SCAN_PIECES on */
+    int elements;          /* pieces of this part so far, from -SCAN_ELEMENTS on */
     struct kv_reply first; /* the first piece; its number is the sum over all parts */
-    struct hearing others;
+    struct collector others;
 };
 
-static int64_t read_cursor(const struct kv_reply *piece)
+static int64_t read_cursor(const struct kv_reply *element)
 {
     int64_t cursor = 0;
 
-    for (uint32_t i = 0; i < piece->size; i++)
-        cursor = 10 * cursor + (piece->bytes[i] - '0');
+    for (uint32_t i = 0; i < element->size; i++)
+        cursor = 10 * cursor + (element->bytes[i] - '0');
     return cursor;
 }
 
-static void on_part(void *context, const struct kv_reply *piece)
+static void on_part(void *context, const struct kv_reply *element)
 {
     struct parts *parts = context;
     int64_t number = parts->first.number;
 
-    if (piece->type == KV_REPLY_ERROR) { /* an error is the whole answer */
-        parts->pieces = 0;
-        buffer_take(parts->others.answer, parts->others.answer->size);
+    if (element->type == KV_REPLY_ERROR) { /* an error is the whole answer */
+        parts->elements = 0;
+        buffer_take(parts->others.reply, parts->others.reply->size);
     }
-    if (parts->pieces == -1)
-        parts->cursor = read_cursor(piece);
-    if (parts->pieces == 0) {
-        parts->first = *piece;
+    if (parts->elements == -1)
+        parts->cursor = read_cursor(element);
+    if (parts->elements == 0) {
+        parts->first = *element;
         parts->first.number += number;
     }
-    if (parts->pieces++ > 0)
-        hear(&parts->others, piece);
+    if (parts->elements++ > 0)
+        collect(&parts->others, element);
 }
 
-static void find_keys(struct node *node, const struct kv_op *op, const struct hearing *hearing)
+static void find_keys(struct node *node, const struct kv_op *op, const struct collector *collector)
 {
     struct buffer others = { 0 };
     struct parts parts = {
-        .others = { hearing->clients, hearing->budget, &others,
-                    hearing->reply_max - hearing->answer->size },
+        .others = { collector->clients, collector->budget, &others,
+                    collector->reply_max - collector->reply->size },
     };
     const struct kv_listener listener = { on_part, &parts };
     struct kv_op part = *op;
@@ -254,61 +254,61 @@ static void find_keys(struct node *node, const struct kv_op *op, const struct he
     part.opcode = KV_OP_SCAN;
     part.numbers[1] = KEYS_A_PART;
     do {
-        parts.pieces = -SCAN_PIECES;
+        parts.elements = -SCAN_ELEMENTS;
         part.numbers[0] = parts.cursor;
         kv_overlay_apply(node->scripts.overlay, &part, &listener);
     } while (parts.cursor != 0 && parts.first.type == KV_REPLY_ARRAY &&
-             script_look(hearing->budget));
-    answer_put(hearing->answer, &parts.first);
-    buffer_must_reserve(hearing->answer, others.size);
-    steps_copy(&node->steps, buffer_end(hearing->answer), buffer_front(&others), others.size);
-    buffer_added(hearing->answer, others.size);
+             script_look(collector->budget));
+    answer_put(collector->reply, &parts.first);
+    buffer_must_reserve(collector->reply, others.size);
+    steps_copy(&node->steps, buffer_end(collector->reply), buffer_front(&others), others.size);
+    buffer_added(collector->reply, others.size);
     buffer_release(&others);
 }
 
 /* Reads and deletions fill a draft too, and StoreBytes does not stop them. */
-static void check_draft(struct node *node)
+static void check_overlay(struct node *node)
 {
     const struct kv_overlay_bytes bytes = kv_overlay_bytes(node->scripts.overlay);
     const uint64_t all = bytes.keys + bytes.pages;
 
-    if (all > DRAFT_BYTES_MIN && all > node->config->limits.store_bytes)
-        node->scripts.program.budget.reached =
+    if (all > OVERLAY_BYTES_MIN && all > node->config->limits.store_bytes)
+        node->scripts.run.budget.reached =
             "ERR the script has used too many keys: the limit is StoreBytes, and at least 1 GiB";
 }
 
-void node_carry_out(struct node *node, const struct kv_op *op, struct buffer *answer)
+void node_script_execute(struct node *node, const struct kv_op *op, struct buffer *reply)
 {
-    struct node_program *program = &node->scripts.program;
-    struct hearing hearing = { node->clients, &program->budget, answer,
-                               answer->size + node_answer_room(node, answer) };
-    const struct kv_listener listener = { hear, &hearing };
-    struct kv_cost cost, sum = program->cost;
+    struct node_script_run *run = &node->scripts.run;
+    struct collector collector = { node->clients, &run->budget, reply,
+                                   reply->size + node_reply_room(node, reply) };
+    const struct kv_listener listener = { collect, &collector };
+    struct kv_cost cost, sum = run->cost;
 
-    if (program->budget.reached != NULL)
+    if (run->budget.reached != NULL)
         return;
-    if (kv_op_is_write(op) && program->reads_only) {
-        program->budget.reached = "ERR this program may only read";
+    if (kv_op_is_write(op) && run->reads_only) {
+        run->budget.reached = "ERR this program may only read";
         return;
     }
     if (kv_op_is_write(op)) {
         kv_overlay_cost(node->scripts.overlay, op, &cost);
-        if (program->runs_script && program->count == 0 && (cost.grown == 0 || cost.uses_reserve))
-            program->uses_reserve = true;
+        if (run->runs_script && run->count == 0 && (cost.grown == 0 || cost.uses_reserve))
+            run->uses_reserve = true;
         kv_cost_add(&sum, op, &cost);
-        sum.uses_reserve |= program->uses_reserve;
-        if (!may_write(node, op, &cost, &sum, answer))
+        sum.uses_reserve |= run->uses_reserve;
+        if (!may_write(node, op, &cost, &sum, reply))
             return;
-        keep_call(program, op);
-        program->cost = sum;
-        program->unheld += unheld_by(node, op, &cost);
+        keep_op(run, op);
+        run->cost = sum;
+        run->unheld += unheld_by(node, op, &cost);
     }
     if (op->opcode == KV_OP_KEYS)
-        find_keys(node, op, &hearing);
+        find_keys(node, op, &collector);
     else
         kv_overlay_apply(node->scripts.overlay, op, &listener);
-    if (script_look(&program->budget) && node_runs_long_script(node)) /* any call may take long */
-        check_draft(node);
+    if (script_look(&run->budget) && node_runs_long_script(node)) /* any call may take long */
+        check_overlay(node);
 }
 
 /* -- redis.call() ------------------------------------------------------------------------------ */
@@ -321,8 +321,8 @@ static bool is_for_scripts(const struct command *command)
 }
 
 /* Makes the call to the store for a command of a script. Returns NULL or an error. */
-static const char *make_call(struct node *node, const struct command_input *input, bool reads_only,
-                             struct request *request)
+static const char *make_op(struct node *node, const struct command_input *input, bool reads_only,
+                           struct request *request)
 {
     static const char not_allowed[] = "ERR This Redis command is not allowed from script";
     struct command_scratch *scratch = &node->scripts.scratch;
@@ -348,7 +348,7 @@ static const char *make_call(struct node *node, const struct command_input *inpu
 
 /* SELECT: for the rest of the script. */
 static void choose_database(struct node *node, const struct command_input *input,
-                            struct buffer *answer)
+                            struct buffer *reply)
 {
     int64_t number;
     const char *error = argument_number(&input->arguments[1], &number)
@@ -356,16 +356,16 @@ static void choose_database(struct node *node, const struct command_input *input
                             : command_no_number;
 
     if (error != NULL) {
-        answer_put_error(answer, error);
+        answer_put_error(reply, error);
         return;
     }
-    node->scripts.program.database = (uint32_t)number;
-    answer_put(answer, &(struct kv_reply){ .type = KV_REPLY_OK });
+    node->scripts.run.database = (uint32_t)number;
+    answer_put(reply, &(struct kv_reply){ .type = KV_REPLY_OK });
 }
 
 /* redis.call() */
 static void on_call(void *context, const struct kv_argument *arguments, uint32_t count,
-                    struct script_flags flags, struct buffer *answer)
+                    struct script_flags flags, struct buffer *reply)
 {
     struct node *node = context;
     struct request request = { 0 };
@@ -376,31 +376,31 @@ static void on_call(void *context, const struct kv_argument *arguments, uint32_t
         .key_max = node->config->limits.key_bytes,
         .value_max = node->config->limits.value_bytes,
         .unix_ms = unix_ms,
-        .random = (unix_ms << 20) + ++node->scripts.requests,
-        .database = node->scripts.program.database,
+        .random = (unix_ms << 20) + ++node->scripts.command_count,
+        .database = node->scripts.run.database,
         .level = node->identity.feature_level,
-        .rights = node->scripts.program.rights,
+        .rights = node->scripts.run.rights,
     };
 
     const bool is_time = argument_is(&arguments[0], "time") && count == 1;
     const bool is_select = argument_is(&arguments[0], "select") && count == 2;
     const char *error = is_time || is_select ? acl_check_command(command_find(&arguments[0]),
                                                                  &input, &node->scripts.scratch)
-                                             : make_call(node, &input, flags.reads_only, &request);
+                                             : make_op(node, &input, flags.reads_only, &request);
 
-    node->scripts.program.uses_reserve |= flags.allows_oom;
+    node->scripts.run.uses_reserve |= flags.allows_oom;
     if (error != NULL && strncmp(error, "NOPERM ", 7) == 0)
-        acl_log_add_script(node->scripts.program.client, input.rights, acl_denial_reason(error),
+        acl_log_add_script(node->scripts.run.client, input.rights, acl_denial_reason(error),
                            &node->scripts.scratch.denied);
     if (error != NULL) {
-        client_note_refused(node->scripts.program.client, arguments, count, error);
-        answer_put_error(answer, error);
+        client_note_refused(node->scripts.run.client, arguments, count, error);
+        answer_put_error(reply, error);
     } else if (is_time) {
-        tell_time(node, answer);
+        reply_time(node, reply);
     } else if (is_select) {
-        choose_database(node, &input, answer);
+        choose_database(node, &input, reply);
     } else {
-        node_carry_out(node, &request.op, answer);
+        node_script_execute(node, &request.op, reply);
     }
 }
 

@@ -43,8 +43,8 @@ static const char *resolve_one(struct node *node, const struct kv_op *op,
 }
 
 /* EXEC. If one of its scripts is unknown, the answer has the error in its place. */
-static const char *resolve_together(struct node *node, const struct kv_op *op,
-                                    struct request *resolved)
+static const char *resolve_multi(struct node *node, const struct kv_op *op,
+                                 struct request *resolved)
 {
     struct node_scripts *scripts = &node->scripts;
     const struct command_input input = { .steps = &node->steps };
@@ -77,7 +77,7 @@ const char *node_resolve_scripts(struct node *node, const struct request *reques
 
     node_make_interpreter(node);
     *resolved = *request;
-    error = op->opcode == KV_OP_MULTI ? resolve_together(node, op, resolved)
+    error = op->opcode == KV_OP_MULTI ? resolve_multi(node, op, resolved)
                                       : resolve_one(node, op, &node->scripts.whole, &resolved->op);
     resolved->noreply = request->noreply;
     resolved->acl_hash = request->acl_hash;
@@ -89,35 +89,35 @@ const char *node_resolve_scripts(struct node *node, const struct request *reques
 
 /* -- SCRIPT ------------------------------------------------------------------------------------ */
 
-static void put_text(struct buffer *answer, const char *text)
+static void put_text(struct buffer *reply, const char *text)
 {
-    answer_put(answer, &(struct kv_reply){ .type = KV_REPLY_BYTES,
-                                           .bytes = (const uint8_t *)text,
-                                           .size = (uint32_t)strlen(text) });
+    answer_put(reply, &(struct kv_reply){ .type = KV_REPLY_BYTES,
+                                          .bytes = (const uint8_t *)text,
+                                          .size = (uint32_t)strlen(text) });
 }
 
 static void load(struct scripts *interpreter, const struct kv_argument *source,
-                 struct buffer *answer)
+                 struct buffer *reply)
 {
     const char *error = scripts_learn(interpreter, source->bytes, source->size, true);
     char hash[SHA1_TEXT_SIZE + 1];
 
     if (error != NULL) {
-        answer_put_error(answer, error);
+        answer_put_error(reply, error);
         return;
     }
     sha1_text(source->bytes, source->size, hash);
-    put_text(answer, hash);
+    put_text(reply, hash);
 }
 
-static void tell_known(struct scripts *interpreter, const struct kv_op *op, struct buffer *answer)
+static void reply_exists(struct scripts *interpreter, const struct kv_op *op, struct buffer *reply)
 {
     struct kv_argument hash, source;
     size_t offset = 0;
 
-    answer_put(answer, &(struct kv_reply){ .type = KV_REPLY_ARRAY, .number = op->count });
+    answer_put(reply, &(struct kv_reply){ .type = KV_REPLY_ARRAY, .number = op->count });
     while (kv_op_next(op, &offset, &hash))
-        answer_put(answer,
+        answer_put(reply,
                    &(struct kv_reply){ .type = KV_REPLY_NUMBER,
                                        .number = scripts_find(interpreter, &hash, &source) });
 }
@@ -126,7 +126,7 @@ enum client_verdict node_take_scripts(struct node *node, struct client *client,
                                       const struct request *request)
 {
     const struct kv_op *op = &request->op;
-    struct buffer answer = { 0 };
+    struct buffer reply = { 0 };
     struct kv_argument source;
     size_t offset = 0;
 
@@ -134,14 +134,14 @@ enum client_verdict node_take_scripts(struct node *node, struct client *client,
         return CLIENT_LATER;
     node_make_interpreter(node);
     if ((int)op->opcode == SCRIPT_EXISTS) {
-        tell_known(node->scripts.interpreter, op, &answer);
+        reply_exists(node->scripts.interpreter, op, &reply);
     } else if ((int)op->opcode == SCRIPT_LOAD && kv_op_next(op, &offset, &source)) {
-        load(node->scripts.interpreter, &source, &answer);
+        load(node->scripts.interpreter, &source, &reply);
     } else {
         scripts_forget(node->scripts.interpreter);
-        answer_put(&answer, &(struct kv_reply){ .type = KV_REPLY_OK });
+        answer_put(&reply, &(struct kv_reply){ .type = KV_REPLY_OK });
     }
-    enum client_verdict verdict = node_answer_pieces(client, request, &answer);
-    buffer_release(&answer);
+    enum client_verdict verdict = node_reply_elements(client, request, &reply);
+    buffer_release(&reply);
     return verdict;
 }

@@ -4,9 +4,9 @@
 #include <stdbool.h>
 #include <stdint.h>
 
-#define PEER_AUDIENCE_BYTES_MAX 65536u
+#define PEER_NUMSUB_BYTES_MAX 65536u
 
-struct peer_audience {
+struct peer_numsub {
     uint64_t number; /* of the question; its answer has the same */
     bool is_answer;
     bool is_sharded;      /* the channels of SSUBSCRIBE */

@@ -9,11 +9,11 @@
 #include <stdbool.h>
 #include <stdint.h>
 
-#define PEER_STREAM_BYTES_MAX 65536u /* in one frame */
-#define PEER_STREAM_NUMBER_MAX UINT32_MAX
+#define PEER_CHANNEL_BYTES_MAX 65536u /* in one frame */
+#define PEER_CHANNEL_NUMBER_MAX UINT32_MAX
 
-struct peer_stream {
-    uint64_t number;   /* 1 to PEER_STREAM_NUMBER_MAX */
+struct peer_channel {
+    uint64_t number;   /* 1 to PEER_CHANNEL_NUMBER_MAX */
     uint64_t position; /* of the first byte, in this direction; see also receiver.h */
     union {
         uint64_t taken; /* in the last frame of answers: how many requests were processed */
