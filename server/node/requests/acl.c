@@ -6,7 +6,8 @@
 #include "server/client/encode.h"
 #include "server/node/state.h"
 
-/* A new leader does not search more for changes of users, and applies all of it first. */
+/* A new leader searches at most this much unapplied log for ACL changes. If there is more, the
+ * leader applies all of it before it takes requests. */
 #define SEARCHED_BYTES_MAX (1u << 20)
 
 const char node_acl_changed_error[] =
@@ -42,7 +43,7 @@ static bool changes_users(const struct node *node, const struct entry *entry)
     while (entry->kind == ENTRY_COMMANDS && left > 0) {
         const size_t size = kv_record_check(bytes, left, &record, &breath);
         if (size == 0)
-            return true; /* the store will refuse it */
+            return true; /* a malformed record: applying it will fail */
         const struct kv_op op = kv_record_op(&record);
         if (op.opcode == KV_OP_ACL_SETUSER || op.opcode == KV_OP_ACL_DELUSER)
             return true;
@@ -54,7 +55,8 @@ static bool changes_users(const struct node *node, const struct entry *entry)
 
 void node_find_changes_of_users(struct node *node)
 {
-    /* The first entry of its term changes none, and may have failed to reach the disk. */
+    /* The first entry of the leader's term changes no user, and may have failed to reach the
+     * disk. */
     const uint64_t first = node->applied_index + 1, last = node->raft.term_start_index - 1;
     struct entry entry;
     struct error error;

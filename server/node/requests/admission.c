@@ -7,23 +7,25 @@
 #include "server/node/apply.h"
 #include "server/node/state.h"
 
-/* A read of more work counts as if it told as many bytes as take that long, so that few of them are in
- * one turn. */
+/* A read with more work than this is charged as if it had a large reply (BYTES_A_WORK for each
+ * unit of work), so that one turn takes only a few such reads. */
 #define LONG_READ_WORK (1u << 20)
 #define BYTES_A_WORK 4
-/* The work of the writes that are not applied yet. Other clients wait for those, so further long
- * ones wait at their connections. */
+/* The limit on the work of all unapplied writes. Other clients wait for that work, so further
+ * expensive writes are held at their connections. */
 #define WORK_AHEAD_MAX (4 * KV_BATCH_WORK)
-/* Nodes below level 5 are silent while they work. For them, the work of one command. */
+/* The limit on the work of one record below feature level 5: older nodes send no heartbeats
+ * while they work. */
 #define OLD_WORK_MAX (UINT64_C(1) << 28)
-/* Copies are taken by a bound, which may be far too high, while all writes under way are charged less
- * than this part of StoreBytes. */
+/* A write that copies keys is admitted on its estimated cost, which may be far too high, only
+ * while all writes in flight are charged less than StoreBytes / UNSURE_PARTS. */
 #define UNSURE_PARTS 16
-#define NEXT_WRITE_NS \
-    50000000u /* a held write is offered again sooner, unless its client has gone */
-#define SCRIPT_REPLY_BYTES 16384 /* expected size; the real one is known when the script has run */
+/* How long a held write stays first in line. It is retried sooner, unless its client has left. */
+#define NEXT_WRITE_NS 50000000u
+#define SCRIPT_REPLY_BYTES 16384 /* an estimate: the real size is known only after the run */
 
-static uint64_t uncommitted_bytes(const struct node *node)
+    static uint64_t
+    uncommitted_bytes(const struct node *node)
 {
     const struct raft *raft = &node->raft;
 
@@ -32,9 +34,9 @@ static uint64_t uncommitted_bytes(const struct node *node)
     return storage_span(node->storage, raft->commit_index + 1, raft->last_index);
 }
 
-/* If no majority had room for a write, it would never commit, and its outcome would be unknown. So
- * the first writes under a new leader wait for one round trip, until the other nodes have reported
- * their room. */
+/* If no majority had disk space for a write, the write would never commit, and its outcome would
+ * be unknown. So the first writes under a new leader wait one round trip, until the followers
+ * have reported their free space. */
 bool node_awaits_room(struct node *node)
 {
     struct node_commits *commits = &node->commits;
@@ -57,7 +59,7 @@ void node_retry_held_writes(struct node *node)
     clients_offer_held(node->clients);
 }
 
-/* A limit of the process can stop the log from growing, just as a full disk does. */
+/* A resource limit of the process can stop the log from growing, just as a full disk does. */
 static const char *why_log_is_full(const struct node *node)
 {
     int code = storage_shortage(node->storage);
@@ -73,12 +75,14 @@ const char *node_why_no_room(const struct node *node, size_t size)
 
     if (!storage_room(node->storage, batch_size + size + ENTRY_HEADER_SIZE, false))
         return why_log_is_full(node);
-    if (raft_majority_room(&node->raft, true) == RAFT_NO_ROOM) /* this node has room: see above */
+    /* the local disk was checked above */
+    if (raft_majority_room(&node->raft, true) == RAFT_NO_ROOM)
         return "disk: a majority of the nodes has no space left: `raftkv status` says where";
     return NULL;
 }
 
-/* What writes under way may add to the store: in `grown`, and in `pending`. */
+/* The bytes that writes in flight may add to the store: data in `grown`, and entries of consumer
+ * groups' pending lists in `pending`. */
 static struct kv_cost cost_ahead(const struct node *node)
 {
     const struct node_pending *state = &node->pending;
@@ -89,8 +93,8 @@ static struct kv_cost cost_ahead(const struct node *node)
     };
 }
 
-/* Whether the store has room for a write, after those that are `ahead`. A full store has a reserve, an
- * eighth of StoreBytes, for writes that serve to make room. */
+/* Whether the store has space for a write, after the writes in flight (`ahead`). A full store
+ * has a reserve, an eighth of StoreBytes, for writes that help to free space. */
 static bool fits_store(const struct node *node, struct kv_cost ahead, const struct kv_cost *cost)
 {
     const uint64_t limit = node->config->limits.store_bytes;
@@ -124,7 +128,7 @@ const char *node_why_full(const struct node *node, const struct kv_record *recor
     const uint64_t ahead = node_bytes_ahead(node);
 
     *error = REPLY_BUSY;
-    /* A write that is larger than the limit goes alone. */
+    /* A write that is larger than UncommittedBytes is admitted when no other write is in flight. */
     if (ahead > 0 && ahead + kv_record_size(record) > node->config->limits.uncommitted_bytes)
         return "UncommittedBytes: too many bytes are waiting to be committed";
     if (!node_has_batch_left(node))
@@ -137,7 +141,7 @@ const char *node_why_full(const struct node *node, const struct kv_record *recor
     return node_why_no_space(node, record, cost);
 }
 
-/* What the call of a request costs, after the writes of its client that are under way. */
+/* Estimates the cost of a request's op, allowing for the same client's writes in flight. */
 static struct kv_cost cost_of(const struct node *node, const struct client *client,
                               const struct request *request)
 {
@@ -153,8 +157,8 @@ static struct kv_cost cost_of(const struct node *node, const struct client *clie
     return cost;
 }
 
-/* The older commands (set, cas, delete) cost only their own bytes. A call may also copy, or tell, what
- * others write. */
+/* The short records (set, cas, delete) cost only their own bytes. An op may also copy or return
+ * data that other clients' writes in flight will add. */
 static struct kv_cost cost_of_record(const struct node *node, const struct client *client,
                                      const struct request *request, const struct kv_record *record)
 {
@@ -172,9 +176,8 @@ static struct kv_cost cost_of_record(const struct node *node, const struct clien
     return cost;
 }
 
-/* A batch is applied in one turn, so its size is limited: by the number of commands, by their bytes,
- * and by their work. A large command forms its own batch, which is the next one as soon as all of it
- * is copied. */
+/* A batch is applied in one turn, so its records, bytes and work are limited. A large write
+ * forms a batch of its own, which is proposed next once the write is completely copied. */
 bool node_fits_batch(const struct node *node, const struct kv_record *record,
                      const struct kv_cost *cost)
 {
@@ -186,9 +189,10 @@ bool node_fits_batch(const struct node *node, const struct kv_record *record,
             state->work + cost->work <= KV_BATCH_WORK);
 }
 
-/* Whether a write waits at a limit that passes as entries commit. Redis's clients do not expect an
- * error there, and streams carry their requests. A write that goes alone is no overload, so it causes
- * no error either. Only one that gets no reply waits even while nothing commits. */
+/* Whether a write is held, rather than refused, at a limit that clears as entries commit. Redis
+ * clients expect no error there, and forward channels carry their requests. One oversized write
+ * is no overload, so it causes no error either. While commits are stalled, only a write that
+ * gets no reply is held. */
 static bool waits_at_limit(const struct node *node, const struct client *client,
                            const struct request *request, size_t size)
 {
@@ -199,8 +203,8 @@ static bool waits_at_limit(const struct node *node, const struct client *client,
                                            size > limit || uncommitted_bytes(node) > limit));
 }
 
-/* Of the writes that are held, the one goes first whose connection was served longest ago. Otherwise
- * small ones would always take the room that a large one waits for. */
+/* Among held writes, the one whose connection was served longest ago goes first. Otherwise small
+ * writes would always take the space that a large write waits for. */
 static bool is_another_next(const struct node *node, const struct client *client)
 {
     const struct node_commits *commits = &node->commits;
@@ -226,7 +230,7 @@ bool node_stalls_older(const struct node *node, uint64_t work)
     return work > OLD_WORK_MAX && node->identity.feature_level < ENTRY_LEVEL_0_3;
 }
 
-/* Returns why a write of this cost is refused whatever room there is; or NULL. */
+/* Returns why a write of this cost is refused however much space is free, or NULL. */
 static const char *why_too_much(const struct node *node, const struct kv_cost *cost)
 {
     if (node_stalls_older(node, cost->work))
@@ -236,8 +240,8 @@ static const char *why_too_much(const struct node *node, const struct kv_cost *c
     return NULL;
 }
 
-/* Whether a write that copies may not be taken by its bounds. Nobody knows what the entries of earlier
- * leaders bring to keys until they are applied. */
+/* Whether a write that copies keys cannot be admitted on its estimated cost. A new leader does
+ * not know what earlier leaders' entries add to those keys until it has applied them. */
 static bool is_unsure(const struct node *node, const struct kv_cost *cost)
 {
     return cost->sources > 0 &&
@@ -245,8 +249,9 @@ static bool is_unsure(const struct node *node, const struct kv_cost *cost)
             cost_ahead(node).grown + cost->grown > node->config->limits.store_bytes / UNSURE_PARTS);
 }
 
-/* For a write whose bounds are too high. If it would pass in the store as it is, it waits for the
- * writes under way: it is never refused for what they might do. Without any, `cost` becomes exact. */
+/* Decides about a write whose estimated cost is too high. If the write fits the store as it is
+ * now, it waits for the writes in flight: it is never refused for what they might add. If no
+ * write is in flight, `cost` becomes exact. */
 static bool waits_for_others(const struct node *node, const struct kv_record *record,
                              struct kv_cost *cost)
 {
@@ -268,7 +273,8 @@ enum client_verdict node_admit_write(struct node *node, struct client *client,
     bool is_large = node_is_large(record);
     enum reply_error error;
 
-    /* A read of this connection that waits for a round to open would see this write. */
+    /* An earlier read of this connection may still wait for its read round to open, and must not
+     * see this write. */
     if (!node_round_can_open(node) && client_outstanding(client) != 0)
         return CLIENT_LATER;
     if (node_awaits_room(node))
@@ -302,7 +308,7 @@ enum client_verdict node_admit_write(struct node *node, struct client *client,
 
     if (is_large && !node_copy_large(node, client, record)) {
         if (node->commits.next_write == client_request_number(client))
-            (void)hold_at_limit(node, client); /* it stays the next one */
+            (void)hold_at_limit(node, client); /* this write stays first in line */
         return CLIENT_NEXT_TURN;
     }
     if (is_large && node->pending.commands > 0)
@@ -342,12 +348,12 @@ static bool is_too_much(const struct node *node, const struct kv_op *op)
     struct kv_in_flight in_flight = node_in_flight(node);
     struct kv_cost cost;
 
-    in_flight.collection = 0; /* a wait is served when its key has been written */
+    in_flight.collection = 0; /* a blocked client is served after the write to its key */
     kv_op_cost(node->kv, op, &in_flight, &cost);
     return why_too_much(node, &cost) != NULL || cost.work > KV_WORK_MAX / 2;
 }
 
-/* In a client's place, Redis asks for so many entries of a stream. */
+/* The COUNT that replaces "no limit" for a blocked stream read, as in Redis. */
 #define ENTRIES_AT_ONCE 1000
 
 void node_ask_for_less(const struct node *node, struct kv_op *op)
@@ -359,8 +365,9 @@ void node_ask_for_less(const struct node *node, struct kv_op *op)
         *count = *count == 0 ? ENTRIES_AT_ONCE : *count / 2;
 }
 
-/* The bounds of a transaction may be too high even while nothing is under way, since its calls follow
- * each other. Then it is run as a program, where each is measured in the state that it finds. */
+/* The estimated cost of a transaction may be too high even with no write in flight, since each
+ * op must allow for the ops before it. Such a transaction runs on an overlay, as a script does,
+ * where each op is measured against the state that it finds. */
 bool node_multi_needs_overlay(const struct node *node, const struct client *client,
                               const struct request *request)
 {

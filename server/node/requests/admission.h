@@ -16,28 +16,32 @@ bool node_fits_batch(const struct node *node, const struct kv_record *record,
 /* Whether the request is an EXEC whose estimated cost is too high, so that it must run as a script does. */
 bool node_multi_needs_overlay(const struct node *node, const struct client *client,
                               const struct request *request);
-/* The size of the answer to a read, for clients_owner.value_size. Never too small: it includes
- * values that a pending write of this client may leave. */
+/* An upper bound on the size of a request's reply, for clients_owner.value_size. The bound
+ * includes values that this client's pending writes may store. */
 uint32_t node_value_size(void *context, const struct client *client, struct request *request);
-/* Whether every node serves this client. Others have to find the leader. */
+/* Whether any node serves this client, by forwarding if needed. Other clients must find the
+ * leader themselves. */
 bool node_serves(const struct node *node, const struct client *client);
-/* Returns why the disks have no room for `size` more bytes in the turn's batch, or NULL if they have. */
+/* Returns why the disks have no space for `size` more bytes in the turn's batch, or NULL if they
+ * have. */
 const char *node_why_no_room(const struct node *node, size_t size);
-/* The bytes of all commands that were taken and have not committed. */
+/* The bytes of all records that were admitted and have not committed. */
 uint64_t node_bytes_ahead(const struct node *node);
-/* Returns why the command cannot enter the log now, or NULL if it can. `cost` is the cost of its
- * calls. The first leaves out the limits that pass as entries commit. */
+/* These return why a record of this `cost` cannot enter the log now, or NULL if it can.
+ * node_why_no_space() checks only the store and the disks; node_why_full() also checks the
+ * limits that clear as entries commit. */
 const char *node_why_no_space(const struct node *node, const struct kv_record *record,
                               const struct kv_cost *cost);
 const char *node_why_full(const struct node *node, const struct kv_record *record,
                           const struct kv_cost *cost, enum reply_error *error);
-/* Whether this node has just become the leader, and does not know yet whether a majority has room
- * for an entry. If so, hold the request (CLIENT_HELD). node_retry_held_writes() offers it again
- * once that is known. */
+/* Whether this new leader does not know yet if a majority has disk space for an entry. If so,
+ * hold the request (CLIENT_HELD): node_retry_held_writes() retries it once the followers have
+ * reported. */
 bool node_awaits_room(struct node *node);
 void node_retry_held_writes(struct node *node);
-/* Whether the cluster may have nodes that send no signs of life during so much work (kv/op/work.h). */
+/* Whether so much work (kv/op/work.h) could cost an election, because the cluster may have older
+ * nodes, which send no heartbeats while they work. */
 bool node_stalls_older(const struct node *node, uint64_t work);
-extern const char node_too_much_for_older[]; /* the error */
-/* Lets the call of a client that waits ask for fewer elements, as long as it would be refused. */
+extern const char node_too_much_for_older[]; /* the error text for such work */
+/* Halves the COUNT of a blocked client's op until its reply and its work are within the limits. */
 void node_ask_for_less(const struct node *node, struct kv_op *op);

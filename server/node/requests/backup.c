@@ -1,15 +1,15 @@
 /* The operator's `snapshot save`: saves the store of this node under a name, whatever the node's
  * role.
  *
- * The backup must have every write that any node acknowledged before the command. So the node asks
- * the leader up to which entry that is, as for a read (read_index.h). If the newest snapshot covers that
- * entry, it becomes the backup. Otherwise the node waits for the next snapshot, or for the one
- * after it if that was already under way. Only this connection waits.
+ * The backup must have every write that any node acknowledged before the command. So the node
+ * gets a ReadIndex from the leader (read_index.h). If the newest snapshot covers that index, it
+ * becomes the backup. Otherwise the node waits for the next snapshot, or for the one after it if
+ * a snapshot was already in progress. Only the operator's connection waits.
  *
- * A leader that cannot commit the first entry of its term does not know which entry that is. After
- * NODE_STALL_ELECTIONS it answers with an error, and the backup is refused. Without a leader, a
- * backup may be all that can be saved. It has what this node has applied, and is counted as
- * incomplete, which `raftkv snapshot save` reports. */
+ * A leader that cannot commit the first entry of its term has no ReadIndex. After
+ * NODE_STALL_ELECTIONS it replies with an error, and the backup is refused. Without a leader, a
+ * backup may be all that can be saved. Such a backup has what this node has applied, and is
+ * counted as incomplete, which `raftkv snapshot save` reports. */
 #include <assert.h>
 #include <inttypes.h>
 #include <string.h>
@@ -26,7 +26,7 @@ static uint64_t newest_snapshot(const struct node *node)
     return stats.snapshot_index;
 }
 
-/* Whether the snapshot that it needs exists. */
+/* Whether a snapshot exists that is new enough for the requested backup. */
 static bool is_due(const struct node *node)
 {
     const struct node_backup *backup = &node->backup;
@@ -34,8 +34,8 @@ static bool is_due(const struct node *node)
     return backup->client != NULL && backup->is_answered && newest_snapshot(node) >= backup->index;
 }
 
-/* Asks the leader. Without a leader, the question fails after a while. Returns false if too many
- * questions wait. */
+/* Requests a ReadIndex for the backup; without a leader, that fails after a while. Returns false
+ * if too many ReadIndex requests are pending. */
 static bool ask_leader(struct node *node)
 {
     struct node_backup *backup = &node->backup;
@@ -85,8 +85,8 @@ static void poll_read_index(struct node *node)
         refuse(node, REPLY_UNAVAILABLE, node->reads.why);
 }
 
-/* Whether to ask again: because there is a leader now, or because the leader that knew of later
- * entries is lost and may not return. */
+/* Whether the backup needs a new ReadIndex: a leader has appeared, or the leader that named
+ * entries which this node lacks is lost and may not return. */
 static bool must_ask_again(const struct node *node)
 {
     const struct node_backup *backup = &node->backup;
@@ -179,7 +179,7 @@ void node_backup_turn(struct node *node)
     else if (is_due(node))
         keep(node);
     else if (node->backup.is_answered && node->applied_index >= node->backup.index)
-        (void)node_snapshot_ask(node); /* does nothing if one is under way */
+        (void)node_snapshot_ask(node); /* does nothing if a snapshot is in progress */
 }
 
 uint64_t node_backup_deadline_ns(const struct node *node)

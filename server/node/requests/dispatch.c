@@ -1,12 +1,12 @@
-/* Requests of clients: answered at once, refused, forwarded, or added to the waiting operations
- * (node/requests/pending.c). */
+/* Routes each request of a client: to an immediate reply, to the leader (forward/), or to the
+ * log or a read round (pending.c). */
 #include "server/client/frozen.h"
 #include "server/client/script_op.h"
 #include "server/node/effects.h"
 #include "server/node/state.h"
 
-/* A leader that is being removed leads until the removal has committed, so look in the old list
- * too. */
+/* A leader that is being removed leads until the removal has committed, so the previous member
+ * list is searched too. */
 const char *node_leader_address(struct node *node)
 {
     uint32_t id = node->raft.leader;
@@ -47,8 +47,8 @@ static enum client_verdict take_read(struct node *node, struct client *client,
     return CLIENT_PENDING;
 }
 
-/* Another node asks for an index. If its question already confirms this leader, it is answered at
- * once. */
+/* Handles another node's ReadIndex request. If that request itself completes a majority that
+ * confirms this leader, the reply goes out at once. */
 static enum client_verdict take_read_index(struct node *node, struct client *client,
                                            const struct request *request)
 {
@@ -83,7 +83,8 @@ static enum client_verdict take_op(struct node *node, struct client *client,
             node_wake_after(node, &request->op);
         return verdict;
     }
-    /* The entry that raises the feature level before the first call needs space too. */
+    /* Before the first op, an entry must raise the feature level, and that entry needs disk
+     * space too. */
     const char *full = node_why_full(node, &record, &no_cost, &error);
     return full != NULL && error == REPLY_NO_SPACE
                ? node_refuse(client, request, error, full, &node->counters.no_space)
@@ -189,11 +190,12 @@ static enum client_verdict take_members(struct node *node, struct client *client
     return node_reply_in_order(client, request, &reply);
 }
 
-/* The functions that handle requests. */
+/* The handler of each type of request. */
 static const struct {
     enum client_verdict (*take)(struct node *node, struct client *client,
                                 const struct request *request);
-    bool is_leaders; /* only the leader handles it; other nodes forward it or name the leader */
+    /* only the leader handles this type; other nodes forward it or name the leader */
+    bool is_leaders;
 } requests[] = {
     [REQUEST_OP] = { take_op, true },
     [REQUEST_INDEX] = { take_read_index, true },
@@ -212,7 +214,8 @@ static const struct {
     [REQUEST_SNAPSHOT_SAVE] = { node_take_backup, false },
 };
 
-/* Returns false if another part has requests of this connection. */
+/* Makes `holder` the owner of the connection's pending requests. Returns false if another module
+ * still has some. */
 static bool may_hold(struct client *client, enum node_holder holder)
 {
     if (client_outstanding(client) > 0 && client_holder(client) != holder)
@@ -221,13 +224,13 @@ static bool may_hold(struct client *client, enum node_holder holder)
     return true;
 }
 
-/* Handles a request on a node that does not lead. Clients that speak RESP do not notice it. In the
- * text protocol, the answer names the leader. */
+/* Handles a request on a node that is not the leader. A RESP client is served all the same; a
+ * client of the text protocol is redirected to the leader. */
 static enum client_verdict take_as_follower(struct node *node, struct client *client,
                                             const struct request *request)
 {
     if (client_is_stream(client))
-        return CLIENT_HELD; /* the stream ends soon, and the request goes to the next leader */
+        return CLIENT_HELD; /* the channel ends soon, and its sender retries with the next leader */
     if (script_is_kill(request))
         return client_outstanding(client) == 0 ? node_forward_kill(node, client, request)
                                                : CLIENT_LATER;
@@ -279,7 +282,8 @@ enum client_verdict node_on_request(void *context, struct client *client,
         if (!leads)
             return take_as_follower(node, client, request);
         if (!may_hold(client, request->type == REQUEST_SCRIPT ? HOLDER_SCRIPTS : HOLDER_LOG))
-            return CLIENT_LATER; /* it has requests from before this node led */
+            /* the connection has requests from before this node became the leader */
+            return CLIENT_LATER;
     }
     return requests[request->type].take(node, client, request);
 }

@@ -1,4 +1,4 @@
-/* Requests of clients: the node answers, refuses or forwards them, or lets them wait. */
+/* The entry point for clients' requests: each is replied to, refused, forwarded or made pending. */
 #pragma once
 
 #include "server/client/client.h"

@@ -47,9 +47,9 @@ static void gather_all(struct node *node, struct gathered *all)
     buffer_take(&node->scripts.commands, node->scripts.commands.size);
 }
 
-/* Each connection must be answered in the order of its requests, so all waiting operations are
- * first sorted. Another leader may still commit a write that was proposed, so its outcome is
- * unknown. A read has no outcome. The clients of other nodes learn the outcome from the log
+/* Each connection must get its replies in the order of its requests, so all pending requests are
+ * sorted first. Another leader may still commit a proposed write, so its outcome is unknown. A
+ * read is simply refused. For forwarded requests, the sender learns the outcome from the log
  * (in_doubt.h). */
 void node_fail_pending(struct node *node, const char *why)
 {
@@ -81,7 +81,8 @@ void node_fail_pending(struct node *node, const char *why)
             continue;
         }
         bool write = all.items[i].is_write;
-        bool is_read_index = all.items[i].type == REQUEST_INDEX; /* it is asked again */
+        /* its sender retries a ReadIndex */
+        bool is_read_index = all.items[i].type == REQUEST_INDEX;
         node->counters.unknown_outcome += write;
         if (write || is_read_index)
             node_complete_pending(node, &all.items[i], &unknown);

@@ -3,6 +3,6 @@
 
 struct node;
 
-/* Answers everything that waits here, because this node no longer leads or its entries do not
- * commit: `why` says which. */
+/* Fails all pending requests of the leader, because it has stepped down or its entries do not
+ * commit. `why` says which. */
 void node_fail_pending(struct node *node, const char *why);

@@ -15,7 +15,7 @@ enum client_verdict node_read_frozen(struct node *node, struct client *client,
     return CLIENT_ANSWERED;
 }
 
-/* No other TYPE is for this node alone. */
+/* A TYPE op with `is_for_this_node` always comes from RAFTKV.FREEZE. */
 bool node_freeze_if_asked(struct node *node, struct client *client, const struct kv_op *op,
                           uint64_t clock_ms, const struct kv_listener *listener)
 {

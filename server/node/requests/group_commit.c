@@ -3,9 +3,9 @@
 #include "server/node/apply.h"
 #include "server/node/state.h"
 
-/* Whether several clients write through this stream, which carries the writes of all clients of
- * another node. If a client writes alone there, it has no write under way when it sends the
- * next. */
+/* Whether several clients write through this forward channel, which carries the writes of all
+ * clients of another node. A lone writer there has no write in flight when it sends the next
+ * one. */
 static bool is_of_many(const struct node *node, const struct client *client)
 {
     uint64_t last_write = client_cookie(client);
@@ -43,7 +43,7 @@ void node_group_add(struct node *node, const struct client *client, bool is_firs
     group->written_ns = node->now_ns;
 }
 
-/* A client that waits has no other command under way. */
+/* A blocked client has no other request in flight, so several pops mean several clients. */
 void node_group_add_pop(struct node *node)
 {
     struct node_group *group = &node->group;
@@ -73,7 +73,7 @@ static bool has_all(const struct node_group *group)
            (members->writers > 0 || members->pops >= expected->pops);
 }
 
-/* Whether there is a reason to wait, apart from the time limit. */
+/* Whether the turn's batch has a reason to wait for more writers, the time limit aside. */
 static bool may_hold(const struct node *node)
 {
     const struct node_pending *state = &node->pending;

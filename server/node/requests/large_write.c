@@ -1,11 +1,11 @@
-/* Large writes are copied over several turns, since copying one at once would block the loop. After
- * that they are not copied again.
+/* A large write is copied over several turns, since copying it at once would block the event
+ * loop.
  *
- * The request waits at its connection (CLIENT_NEXT_TURN) while its command is copied into its own
- * log entry, one piece a turn. From then on the log's cache, the links and the store share these
- * bytes (server/base/shared.h).
+ * The request waits at its connection (CLIENT_NEXT_TURN) while its record is copied into a log
+ * entry of its own, one part each turn. After that the bytes are not copied again: the log's
+ * cache, the links and the store share them (server/base/shared.h).
  *
- * Only one command is copied at a time; others wait. */
+ * Only one large write is copied at a time; others wait. */
 #include <assert.h>
 #include <stdlib.h>
 #include <string.h>
@@ -13,10 +13,11 @@
 #include "server/node/state.h"
 
 #define LARGE_BYTES (2u << 20)
-/* Copied in one turn: it takes about 0.5 ms, and ten times as long if new memory is slow to get. */
+/* The bytes copied in one turn. That takes about 0.5 ms, or ten times as long if new memory is
+ * slow to get. */
 #define COPY_BYTES (2u << 20)
-/* A request that was not offered again in this many turns is dropped: its client has
- * disconnected. */
+/* A large write that its connection has not retried for this many turns is dropped: the client
+ * has disconnected. */
 #define TURNS_MAX 16
 
 static void begin(struct node *node, uint64_t request, size_t size)
@@ -92,8 +93,8 @@ void node_drop_large(struct node *node)
     node->large = (struct node_large){ 0 };
 }
 
-/* Turns in which scripts hold the batch do not count, since the command is then offered only
- * occasionally. */
+/* Turns in which scripts hold the batch do not count as idle, since a held write is retried only
+ * occasionally then. */
 void node_watch_large(struct node *node)
 {
     if (node->large.shared != NULL && !node->large.is_taken && !node_scripts_hold_batch(node) &&

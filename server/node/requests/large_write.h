@@ -12,24 +12,26 @@
 struct node;
 
 struct node_large {
-    struct shared *shared; /* its future entry, with room for the header; NULL: there is none */
-    size_t size, done;     /* the entry's size, and the bytes copied so far */
-    uint64_t request;      /* see client_request_number() */
-    uint32_t idle_turns;   /* turns without progress */
-    bool is_taken;         /* it is the turn's batch */
+    /* the write's future log entry, with space for the header; NULL: no large write */
+    struct shared *shared;
+    size_t size, done;   /* the entry's size, and the bytes copied so far */
+    uint64_t request;    /* identifies the write: client_request_number() */
+    uint32_t idle_turns; /* turns in which the copy made no progress */
+    bool is_taken;       /* the write is the turn's batch */
 };
 
-/* Whether the command must be copied over several turns. Calls are never large: the client layer
- * builds them anew each time they are offered. */
+/* Whether the record must be copied over several turns. An op record never is, since the client
+ * layer rebuilds an op each time it retries the request. */
 bool node_is_large(const struct kv_record *record);
-/* Copies the next piece of this command, which is the client's current request. Returns true when
- * everything is copied, and the command can become the turn's batch. */
+/* Copies the next part of the record, which is the client's current request. Returns true when
+ * the copy is complete, and the record can become the turn's batch. */
 bool node_copy_large(struct node *node, const struct client *client,
                      const struct kv_record *record);
-size_t node_take_large(struct node *node); /* returns the size of its entry */
-/* Whether a large command is the turn's batch, or will be at once, so that no other command may
- * join it. */
+/* makes the write the turn's batch; returns its entry's size */
+size_t node_take_large(struct node *node);
+/* Whether a large write is the turn's batch or about to be, so that no other record may join the
+ * batch. */
 bool node_large_is_next(const struct node *node);
 void node_drop_large(struct node *node);
-/* Call it once a turn. Drops a command whose client has not continued. */
+/* Drops a large write whose client has stopped retrying it. Call it once a turn. */
 void node_watch_large(struct node *node);

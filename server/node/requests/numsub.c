@@ -14,7 +14,7 @@ static uint32_t *make_numbers(uint32_t count)
     return numbers;
 }
 
-/* Whether an answer to the last question may still come. */
+/* Whether another node's reply to the last subscriber-count request may still arrive. */
 static bool is_in_flight(const struct node *node)
 {
     for (int i = 0; i < NODE_KNOWN_MAX && node->known[i].is_used; i++)
@@ -58,7 +58,8 @@ bool node_count_subscribers(void *context, struct subscriber_counts *asked)
     struct node_numsub *numsub = &node->numsub;
     bool is_ours = numsub->request == asked->request;
 
-    if (!is_ours && is_in_flight(node)) /* answers that nobody has taken hold up nobody */
+    /* counts that are complete but uncollected block no other client */
+    if (!is_ours && is_in_flight(node))
         return false;
     if (!is_ours)
         ask(node, asked);
@@ -106,7 +107,7 @@ void node_on_numsub(void *context, uint32_t from, const struct peer_numsub *mess
     }
     if (message->number != known->pending_numsub || message->number != numsub->number ||
         message->count != numsub->count)
-        return; /* it comes too late */
+        return; /* a late reply to an earlier request */
     known->pending_numsub = 0;
     for (uint32_t i = 0; i < message->count; i++)
         numsub->subscribers[i] += load_u32(message->bytes + sizeof(uint32_t) * i);

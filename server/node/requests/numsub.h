@@ -1,10 +1,10 @@
-/* PUBSUB NUMSUB counts the subscribers of all nodes, since programs wait for as many answers to a
- * message as it says.
+/* PUBSUB NUMSUB counts the subscribers on all nodes, since applications use that count to know
+ * how many responses a message will get.
  *
- * The node asks the others that are connected, and the client's request is held until they have
- * answered. One question is under way at a time, so that a node that hangs never has more than one
- * to read. Nodes do not count if they have not answered within NUMSUB_MS_MAX, or run the previous
- * release. */
+ * This node asks the connected nodes for their counts, and holds the client's request until they
+ * have replied. Only one such request is in flight at a time, so that a node that hangs never
+ * has more than one to read. A node is left out if it does not reply within NUMSUB_MS_MAX, or
+ * runs the previous release. */
 #pragma once
 
 #include "server/client/client.h"
@@ -13,14 +13,14 @@
 #define NUMSUB_MS_MAX 500
 
 struct node_numsub {
-    uint64_t number;  /* of the last question */
-    uint64_t request; /* the client's request that it is for; 0: none is under way */
+    uint64_t number;  /* the number of the last request to the other nodes */
+    uint64_t request; /* the client request that is being counted for; 0: none */
     uint64_t asked_ns;
-    uint32_t count; /* channels */
+    uint32_t count; /* how many Pub/Sub channels are counted */
     uint32_t *subscribers;
 };
 
 bool node_count_subscribers(void *context,
-                            struct subscriber_counts *numsub); /* struct clients_owner */
+                            struct subscriber_counts *numsub); /* a callback of clients_owner */
 void node_on_numsub(void *context, uint32_t from, const struct peer_numsub *message);
 void node_numsub_release(struct node_numsub *numsub);

@@ -1,19 +1,20 @@
-/* Waiting operations and their answers.
+/* The leader's pending requests, and the batches that carry its writes.
  *
- * Every reply belongs to one point in the log. A write is answered when its entry is applied. A
- * read is answered at one of three points, so that a connection sees its own requests in their
- * order, and nothing stale:
+ * Every reply belongs to one point in the log. A write gets its reply when its entry is applied.
+ * A read is served at one of three points, so that a connection sees its own requests in order,
+ * and nothing stale:
  *
- *   - if it follows a write of its connection in the same turn, it joins the batch, and is answered
- *     between the commands before and after it. The entry commits after the read arrived and in the
- *     same term, which proves that there was no other leader;
- *   - otherwise it joins the turn's read round. It is answered when the round is released and the
- *     store has applied the round's index (dissertation §6.4); with a lease, that is at once
- *     (raft/lease.h);
- *   - but if its connection's last write has a higher index, it is answered after that write.
+ *   - A read that follows a write of its connection in the same turn joins the batch, and is
+ *     served between the records before and after it. The entry commits after the read arrived
+ *     and in the same term, which proves that there was no other leader.
+ *   - Any other read joins the turn's read round. It is served when a majority has confirmed the
+ *     round and the store has applied the round's index (dissertation §6.4). With a lease, that
+ *     is at once (raft/lease.h).
+ *   - But if the connection's last write has a higher index, the read is served after that
+ *     write.
  *
- * The round is opened before the turn's batch is sent. So any majority that commits the batch has
- * also confirmed the round, and a released read is always answered before a later write of its
+ * The round is opened before the turn's batch is sent. So any majority that commits the batch
+ * has also confirmed the round, and a released read is always served before a later write of its
  * connection is applied. */
 #include <assert.h>
 #include <stdlib.h>
@@ -31,12 +32,12 @@ void node_complete_pending(struct node *node, const struct pending_request *pend
 {
     assert(node->pending.count > 0);
     node->pending.count--;
-    if (!client_is_stream(pending->client)) /* the node that forwards it counts it */
+    if (!client_is_stream(pending->client)) /* the forwarding node times a forwarded request */
         node_time_request(node, pending->kind, pending->asked_ns);
     client_complete(pending->client, pending->noreply, reply);
 }
 
-/* At most one operation waits for a change of the members. */
+/* A membership entry has at most one pending request. */
 void node_reply_to_change(struct node *node, const struct pending_list *requests, uint64_t index)
 {
     struct reply reply = { .type = REPLY_STORED, .version = index };
@@ -51,7 +52,7 @@ void node_complete_streamed(struct node *node, const struct pending_request *pen
     node_complete_pending(node, pending, NULL);
 }
 
-/* -- What waits -------------------------------------------------------------------------------- */
+/* -- Pending requests -------------------------------------------------------------------------- */
 
 struct pending_request node_make_pending(struct node *node, struct client *client,
                                          const struct request *request)
@@ -107,8 +108,7 @@ struct node_round *node_collecting_round(struct node_pending *state)
     return &state->rounds[state->round_last % NODE_ROUNDS_MAX];
 }
 
-/* Returns `number`, the batch of a connection's last write, if it is yet to be applied; otherwise
- * 0. */
+/* The last batch is still open, so it does not count as proposed. */
 uint64_t node_unapplied_batch(const struct node_pending *state, uint64_t number)
 {
     return number >= state->batch_first && number < state->batch_last ? number : 0;
@@ -238,7 +238,8 @@ void node_add_read(struct node *node, struct client *client, const struct reques
               request);
 }
 
-/* What all writes under way may leave: those that wait, and those in the log. */
+/* Bounds on what all writes in flight may add to the store: those in the turn's batch, and the
+ * unapplied ones in the log. */
 static struct kv_in_flight in_flight(const struct node *node)
 {
     const struct node_pending *state = &node->pending;
@@ -311,8 +312,8 @@ bool node_scripts_hold_batch(const struct node *node)
     return node->scripts.some_are_held && node->scripts.turn == SCRIPTS_WAIT;
 }
 
-/* Puts the scripts' writes before the other commands of the turn's batch. Returns the log clock that
- * its entry must have; 0: there are none. */
+/* Moves the scripts' records to the front of the turn's batch. Returns the log clock that the
+ * entry must have, or 0 if no script has written. */
 static uint64_t put_scripts_first(struct node *node)
 {
     struct node_pending *state = &node->pending;
@@ -332,9 +333,9 @@ static uint64_t put_scripts_first(struct node *node)
     return scripts->clock_ms;
 }
 
-/* The node proposes nothing until it has a store. So commands in a log prove that its first entry
- * has committed, on which a start relies (recall_identity()). Until then the batch grows. It also
- * waits while the leadership is being transferred. */
+/* The node proposes no batch until it has a store. So records in a log prove that its first
+ * entry has committed, and a restart relies on that (recall_identity()). Until then the batch
+ * grows. The batch also waits during a leadership transfer. */
 bool node_can_propose_batch(const struct node *node)
 {
     return node->pending.commands > 0 && node->kv != NULL &&
@@ -416,7 +417,7 @@ struct pending_list *node_end_batch(struct node *node)
     state->work_before -= batch->work;
     state->given_before -= batch->given;
     state->added_before -= batch->added;
-    /* A later batch may bring what this one has added to another key. */
+    /* A later batch may move or copy the elements that this batch has added to another key. */
     state->collection =
         state->collection_batch <= state->batch_first ? 0 : state->collection + batch->added;
     state->batch_first++;

@@ -1,4 +1,5 @@
-/* Operations that wait for their entry or their read round, and their answers. */
+/* Pending requests of the leader: writes that wait for their log entry, and reads that wait for
+ * their read round. */
 #pragma once
 
 #include <stdbool.h>
@@ -14,68 +15,78 @@
 
 struct node;
 
-/* The part of the node that has a connection's unanswered requests: client_holder(). Each part
- * answers in the order of the requests, but knows nothing of the other parts. So only one part at a
- * time may have requests of a connection. */
+/* The module that owns a connection's pending requests: client_holder(). Each module replies in
+ * request order, but knows nothing of the other modules. So only one module at a time may have
+ * requests of a connection. */
 enum node_holder {
-    HOLDER_LOG,            /* this node leads: pending.c */
+    HOLDER_LOG,            /* this node is the leader: pending.c */
     HOLDER_LEADER,         /* forwarded to the leader: sender.c */
-    HOLDER_STORE,          /* reads: read_index.c */
-    HOLDER_SCRIPTS,        /* scripts that ran here before the rest of the turn: eval.c */
-    HOLDER_LEADER_SCRIPTS, /* forwarded scripts, which have their own lane */
-    HOLDER_DEPOSED,        /* this node led when it took them, and takes no more: step_down.c */
-    HOLDER_REFUSER,        /* the same, and it has not kept all of them */
+    HOLDER_STORE,          /* follower reads: read_index.c */
+    HOLDER_SCRIPTS,        /* scripts that ran here, ahead of the turn's other writes: eval.c */
+    HOLDER_LEADER_SCRIPTS, /* forwarded scripts, which have their own queue */
+    HOLDER_DEPOSED,        /* requests that this node took before it stepped down: step_down.c */
+    /* as HOLDER_DEPOSED, but some requests were not kept, so none is sent again */
+    HOLDER_REFUSER,
 };
 
 /* The maximum number of batches that this leader has proposed and not yet applied. */
 #define NODE_BATCHES_MAX 1024
-/* The maximum number of read rounds that are not yet answered: open in Raft, or waiting for the
- * store to catch up. */
+/* The maximum number of unserved read rounds: open in Raft, or waiting for the store to catch
+ * up. */
 #define NODE_ROUNDS_MAX 64
 
-/* A batch of this leader. `ops` has the writes in the order of its commands, with reads in between
- * as they were requested. `after` has released reads that must see this batch. */
+/* A batch that this leader has proposed. `requests` has the writes in the order of their
+ * records, with reads in between as they arrived. `after` has released reads that must see this
+ * batch. */
 struct node_batch {
     uint64_t index;
     uint64_t proposed_ns;
-    uint64_t grown;              /* bytes that it may add to the store, besides its commands' own */
-    uint64_t work, given, added; /* see struct kv_cost */
+    /* bytes that the batch may add to the store, beyond its records' own size */
+    uint64_t grown;
+    uint64_t work, given, added; /* sums over the batch's ops: see struct kv_cost */
     struct group_members members;
     struct pending_list requests, after;
 };
 
 struct node_round {
-    uint64_t round;  /* Raft's number; 0: still collecting reads */
-    uint64_t needed; /* answer when this index is applied; 0: not released yet */
+    uint64_t round;  /* Raft's number for the round; 0: it still collects reads */
+    uint64_t needed; /* the reads are served once this index is applied; 0: not confirmed yet */
     struct pending_list requests;
 };
 
-/* Operations that wait to be answered. */
+/* All pending requests of the leader. */
 struct node_pending {
-    uint64_t sequence; /* of the next operation */
-    uint64_t count;    /* operations in all lists below */
+    uint64_t sequence; /* the sequence number of the next request */
+    uint64_t count;    /* the number of requests in all lists below */
 
-    /* The turn's batch: room for a header, then commands. */
+    /* The turn's batch: space for an entry's header, then records. */
     uint8_t *bytes;
     size_t size, capacity;
-    struct shared *shared;   /* holds `bytes` */
-    struct shared *proposed; /* while a batch is proposed that the log may keep without a copy */
+    struct shared *shared; /* the allocation that holds `bytes` */
+    /* during a proposal: the batch's bytes, if the log may keep them without a copy */
+    struct shared *proposed;
     uint32_t commands;
-    uint64_t grown, work, given, added; /* sums for its calls: see struct kv_cost */
-    /* Scripts come first in the entry, so what they bring to keys may be copied by commands that were
-     * taken before: the weight of that, and the `sources` of those commands. */
+    /* sums over the ops of the turn's batch: see struct kv_cost */
+    uint64_t grown, work, given, added;
+    /* Scripts come first in the entry, so ops that were admitted earlier may copy what the
+     * scripts add to keys. `overtaking` is the size of those additions, and `sources` counts the
+     * keys that the ops copy from. */
     uint64_t overtaking, sources;
     struct pending_list requests;
-    struct pending_spares spares; /* lists of ended batches and rounds, for new ones */
+    struct pending_spares spares; /* emptied lists of finished batches and rounds, for reuse */
 
-    /* A ring of batches by number. Numbers are never reused, so the mark of a connection never
-     * refers to a later batch. The last batch is open: it has no index yet. */
+    /* A ring of batches by number. Numbers are never reused, so a connection's client_cookie()
+     * never refers to a later batch. The last batch is open: it has no log index yet. */
     struct node_batch batches[NODE_BATCHES_MAX];
-    uint64_t batch_first, batch_last;          /* begin at 1 */
-    uint32_t value_size_max, element_size_max; /* the longest since the ring was empty */
-    bool takes_values;                         /* since then too: see struct kv_in_flight */
-    uint64_t grown_before, work_before, given_before, added_before; /* sums over all of them */
-    /* See struct kv_in_flight. It holds until the batch of this number has ended. */
+    uint64_t batch_first, batch_last; /* batch numbers begin at 1 */
+    /* the longest value and element written since the ring was last empty */
+    uint32_t value_size_max, element_size_max;
+    /* `takes` of struct kv_in_flight, since the ring was last empty */
+    bool takes_values;
+    /* sums over all proposed, unapplied batches */
+    uint64_t grown_before, work_before, given_before, added_before;
+    /* `collection` of struct kv_in_flight, which holds until the batch `collection_batch` is
+     * applied. */
     uint64_t collection, collection_batch;
     struct node_round rounds[NODE_ROUNDS_MAX]; /* a ring; the last round still collects reads */
     uint64_t round_first, round_last;
@@ -88,49 +99,55 @@ void node_pending_init(struct node_pending *state);
 void node_pending_release(struct node_pending *state);
 /* Whether another batch may be proposed. */
 bool node_has_batch_left(const struct node *node);
-/* Whether the reads of this turn get their round in this turn. Otherwise they join the next round
- * that can be opened. The answer does not change while clients are read. */
+/* Whether this turn's reads get their read round in this turn. Otherwise they join the next
+ * round that can be opened. The result does not change while clients are read. */
 bool node_round_can_open(const struct node *node);
-/* Adds the write to the turn's batch. It is answered when that is applied. */
+/* Adds a client's write to the turn's batch. The client gets its reply when the batch is
+ * applied. */
 void node_add_write(struct node *node, struct client *client, const struct request *request,
                     const struct kv_record *record, const struct kv_cost *cost);
-/* The same for a command of the leader's own, which nobody waits for. */
+/* Adds a record to the turn's batch that the leader itself has made, and that has no pending
+ * client. */
 void node_add_own(struct node *node, const struct kv_record *record, const struct kv_cost *cost);
-/* Also used by scripts, which make their own part of the batch. node_make_pending() makes a waiting
- * operation. node_reserve_batch() makes room for commands of `size` bytes. node_count_record()
- * counts a script's command of `size` bytes. node_collecting_round() is the round that collects reads. */
+/* Also used by scripts, which build their own part of the batch. node_make_pending() makes and
+ * counts a pending request. node_reserve_batch() makes space for `size` bytes of records.
+ * node_count_record() accounts for a script's record of `size` bytes. node_collecting_round()
+ * returns the read round that new reads join. */
 struct pending_request node_make_pending(struct node *node, struct client *client,
                                          const struct request *request);
 void node_reserve_batch(struct node_pending *state, size_t size);
 void node_count_record(struct node_pending *state, size_t size, const struct kv_cost *cost);
-/* By how much the batch's other commands may grow the store more, if a script of this cost joins those
- * that come before them. */
+/* How many more bytes the batch's other ops may add to the store if a script of this cost is
+ * placed before them. */
 uint64_t node_overtaken_bytes(const struct node_pending *state, const struct kv_cost *cost);
 struct node_round *node_collecting_round(struct node_pending *state);
-/* Adds a read to a list. */
+/* Appends a read, with its encoded op, to a list of pending requests. */
 void node_push_read(struct node *node, struct pending_list *list, struct client *client,
                     const struct request *request);
-/* These refuse a read, or all reads of a list, which is then empty. */
+/* These refuse one read, or all reads of a list, which is then empty. */
 void node_refuse_read(struct node *node, const struct pending_request *pending, const char *why);
 void node_refuse_reads(struct node *node, struct pending_list *list, const char *why);
-/* Adds the read to the turn's batch or round, so that it sees earlier writes of its connection. */
+/* Adds a read to the turn's batch or read round, so that the read sees its connection's earlier
+ * writes. */
 void node_add_read(struct node *node, struct client *client, const struct request *request);
-/* What the writes under way may leave in the store. */
+/* Bounds on what the writes in flight may add to the store. */
 struct kv_in_flight node_in_flight(const struct node *node);
-/* The same as a guess, without what they bring to other keys; all zero if none is of this client. */
+/* Like node_in_flight(), but an estimate that ignores elements moved between keys. All zero if
+ * this client has no write in flight. */
 struct kv_in_flight node_in_flight_of(const struct node *node, const struct client *client);
-/* Lets the request wait until the newest entry of the log is applied. */
+/* Makes the request pending until the newest entry of the log is applied. */
 void node_await_entry(struct node *node, struct client *client, const struct request *request);
 void node_reply_to_change(struct node *node, const struct pending_list *requests, uint64_t index);
-/* The operations that wait for the entry at `index`, which is applied next. NULL if it is not an
- * entry of this leader. */
+/* Returns the pending requests of the entry at `index`, which is applied next; NULL if this
+ * leader did not propose that entry. */
 struct pending_list *node_pending_for(struct node *node, uint64_t index);
-/* Ends the oldest batch, after it is applied and its writes are answered. */
+/* Ends the oldest batch, once it is applied and its writes have their replies. Returns the reads
+ * that waited for the batch, which the caller must serve at once. */
 struct pending_list *node_end_batch(struct node *node);
-/* These propose the turn's batch, and open the turn's read round. */
-bool node_can_propose_batch(const struct node *node); /* if not, only an event can change that */
+/* node_propose_batch() proposes the turn's batch as one log entry, if that is possible. */
+bool node_can_propose_batch(const struct node *node); /* if false, waiting alone does not help */
 void node_propose_batch(struct node *node);
-/* Completes an operation whose answer was passed to the client's listener. */
+/* Completes a pending request whose reply was already passed to the client's listener. */
 void node_complete_streamed(struct node *node, const struct pending_request *pending);
 /* Completes a pending request with `reply`. */
 void node_complete_pending(struct node *node, const struct pending_request *pending,

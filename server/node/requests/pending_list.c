@@ -4,12 +4,12 @@
 #include <stdlib.h>
 #include <string.h>
 
-/* A list that is larger than this after a burst frees its memory. */
+/* A list that a burst has grown beyond these sizes frees its memory when it is cleared. */
 #define ITEMS_KEPT 16384
 #define BYTES_KEPT (1024 * 1024)
 
-/* The pipelines of the connections limit the memory for waiting operations. Without this memory,
- * the node could not answer every request, so it stops. */
+/* The pipeline limits of the connections bound the memory for pending requests. Without that
+ * memory the node could not reply to every request, so it aborts. */
 static void *grow(void *memory, size_t size)
 {
     void *grown = realloc(memory, size);

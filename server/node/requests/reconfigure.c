@@ -20,8 +20,8 @@
 
 /* -- Changes --- */
 
-/* Appends the members entry that the last step asks for. Raft decides who votes; everything else is
- * as in `wanted`. */
+/* Appends the membership entry that the last Raft step asks for. Raft decides who votes;
+ * everything else comes from `members.wanted`. */
 void node_keep_members(struct node *node)
 {
     const struct raft_members *votes = &node->raft.members;
@@ -39,7 +39,7 @@ void node_keep_members(struct node *node)
     node_keep_own_entry(node, ENTRY_MEMBERS, bytes, ENTRY_HEADER_SIZE + size, 0);
 }
 
-/* The refusal of the last step. */
+/* Why Raft refused the last step, or RAFT_ACCEPTED. */
 static enum raft_refusal last_refusal(const struct node *node)
 {
     return node->phase == NODE_FAILED ? RAFT_REFUSED_NOT_LEADER : node->effects.refusal;
@@ -56,8 +56,8 @@ static enum raft_refusal change(struct node *node, const struct members *wanted)
     return last_refusal(node);
 }
 
-/* Makes a change without an operator. It checks for room only now, since an idle log prepares
- * none. */
+/* Makes a membership change that no operator has requested. Disk space is checked only now,
+ * since an idle log reserves none. */
 static bool change_by_ourselves(struct node *node, const struct members *wanted)
 {
     return storage_room(node->storage, ENTRY_HEADER_SIZE + MEMBERS_SIZE_MAX, false) &&
@@ -171,25 +171,25 @@ static void try_replacements(struct node *node)
     }
 }
 
-/* Records new data directories, in their own entry if no other entry does. */
+/* Records the members' new data directories, in an entry of their own if no other entry does. */
 static void try_directories(struct node *node)
 {
     struct members wanted = node->members.now;
 
     if (node_record_directories(node, &wanted))
-        (void)change_by_ourselves(node, &wanted); /* if refused, it tries again later */
+        (void)change_by_ourselves(node, &wanted); /* if Raft refuses, a later turn retries */
 }
 
-/* Records new addresses. That alone needs no operator. */
+/* Records the members' new addresses. A change of address alone needs no operator. */
 static void try_addresses(struct node *node)
 {
     struct members wanted = node->members.now;
 
     if (node_record_addresses(node, &wanted))
-        (void)change_by_ourselves(node, &wanted); /* if refused, it tries again later */
+        (void)change_by_ourselves(node, &wanted); /* if Raft refuses, a later turn retries */
 }
 
-/* Does the next steps of changes. It checks once a heartbeat, since it has to wait for other nodes
+/* The leader checks for due membership changes once a heartbeat, since they wait for other nodes
  * to catch up. */
 void node_members_turn(struct node *node)
 {
@@ -209,7 +209,8 @@ void node_members_turn(struct node *node)
 
 /* -- The operator's commands ------------------------------------------------------------------- */
 
-/* Changes `wanted` as the request asks, and returns NULL, or returns why that is not possible. */
+/* Edits the member list `wanted` as the request asks. Returns NULL, or why the change is not
+ * possible. */
 typedef const char *planner(struct node *node, const struct request *request,
                             struct members *wanted);
 
@@ -372,7 +373,7 @@ static const char *plan_remove(struct node *node, const struct request *request,
     return NULL;
 }
 
-/* Plans for a node that has a new data directory. */
+/* Plans `member replace` with the same id twice: the node has a new data directory. */
 static const char *plan_new_directory(struct node *node, const struct request *request,
                                       struct members *wanted)
 {
@@ -473,8 +474,8 @@ static const char *why_no_successor(struct node *node, uint32_t id)
     return NULL;
 }
 
-/* Answers as soon as the transfer is under way. Soon the new leader has all entries and takes over,
- * or the old one continues to lead. */
+/* Replies as soon as the leadership transfer has begun. Soon the new leader has all entries and
+ * takes over, or the old one continues to lead. */
 enum client_verdict node_take_transfer(struct node *node, struct client *client,
                                        const struct request *request)
 {

@@ -1,4 +1,5 @@
-/* Changes of members and leader by the operator, from the command to the last log entry. */
+/* Membership changes and leadership transfers, from the operator's command to the last log
+ * entry. */
 #pragma once
 
 #include "raft/raft.h"
@@ -8,9 +9,9 @@ struct node;
 
 /* Appends the entry that a step with RAFT_CHANGE or RAFT_LEAVE asks for. */
 void node_keep_members(struct node *node);
-/* Call it once a turn. If this node leads, it does the next steps of changes. */
+/* On the leader, does the next steps of membership changes. Call it once a turn. */
 void node_members_turn(struct node *node);
-/* The operator's commands; only the leader takes them. */
+/* Handle the operator's `member` commands and leadership transfers. Only the leader takes them. */
 enum client_verdict node_take_change(struct node *node, struct client *client,
                                      const struct request *request);
 enum client_verdict node_take_transfer(struct node *node, struct client *client,

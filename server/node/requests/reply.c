@@ -3,7 +3,7 @@
 #include "server/node/state.h"
 #include "server/script/answer.h"
 
-/* Answers the request now, or after the requests before it. */
+/* Replies must leave in request order, so the caller retries after the earlier ones. */
 enum client_verdict node_reply_in_order(struct client *client, const struct request *request,
                                         const struct reply *reply)
 {
@@ -52,7 +52,7 @@ enum client_verdict node_reply_error(struct client *client, const struct request
     return verdict;
 }
 
-#define REPLY_BYTES_MAX (UINT64_C(2) << 30) /* sizes of answers have 32 bits */
+#define REPLY_BYTES_MAX (UINT64_C(2) << 30) /* the size of a reply must fit 32 bits */
 
 uint64_t node_reply_max(const struct node *node)
 {

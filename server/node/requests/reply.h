@@ -9,14 +9,17 @@ struct node;
 /* Replies now. Returns CLIENT_LATER instead if earlier requests of the connection are pending. */
 enum client_verdict node_reply_in_order(struct client *client, const struct request *request,
                                         const struct reply *reply);
-/* Refuses the request: now, or after the requests before it. `counter` counts refusals. */
+/* Refuses the request, and increments `counter`. Returns CLIENT_LATER instead if earlier
+ * requests of the connection are pending. */
 enum client_verdict node_refuse(struct client *client, const struct request *request,
                                 enum reply_error error, const char *text, uint64_t *counter);
-/* Answers the current request with these pieces. Nothing else may be pending. */
+/* Replies to the current request with these encoded elements (server/script/answer.h). The
+ * connection must have no pending request. */
 enum client_verdict node_reply_elements(struct client *client, const struct request *request,
                                         const struct buffer *elements);
-/* Answers with an error in Redis's words: now, or after the requests before it. */
+/* Replies with a Redis error such as "ERR ...". Returns CLIENT_LATER instead if earlier requests
+ * of the connection are pending. */
 enum client_verdict node_reply_error(struct client *client, const struct request *request,
                                      const char *text);
-/* The longest answer: half of ClientMemoryBytes, up to 2 GiB; at least OutputBytes. */
+/* The size limit of a reply: half of ClientMemoryBytes, up to 2 GiB, but at least OutputBytes. */
 uint64_t node_reply_max(const struct node *node);

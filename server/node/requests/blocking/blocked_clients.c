@@ -9,9 +9,9 @@
 #include "server/base/deadline.h"
 #include "server/node/state.h"
 
-#define FOR_EVER_MS (UINT64_C(1) << 42) /* 139 years */
-#define WHY_SIZE_MAX 256                /* of the text of an error */
-/* -- All waits --------------------------------------------------------------------------------- */
+#define FOR_EVER_MS (UINT64_C(1) << 42) /* a timeout of 139 years or more means no timeout */
+#define WHY_SIZE_MAX 256                /* the longest error text */
+/* -- The table --------------------------------------------------------------------------------- */
 
 void node_blocking_init(struct node_blocking *blocking)
 {
@@ -21,7 +21,8 @@ void node_blocking_init(struct node_blocking *blocking)
     list_init(&blocking->back);
 }
 
-/* At least half of the places are free, so the next one is near. */
+/* Finds a free slot for a blocked client. At least half of the slots are kept free, so the
+ * search is short. */
 static uint32_t find_slot(struct node_blocking *blocking)
 {
     const uint32_t capacity = blocking->capacity;
@@ -46,7 +47,7 @@ static uint64_t bytes_of(uint64_t size, uint32_t keys)
     return BLOCKED_BYTES + size + (uint64_t)keys * BLOCKED_KEY_BYTES;
 }
 
-/* How many keys a call may name. */
+/* An upper bound on the number of keys that a blocking op names. */
 static uint32_t keys_of(const struct kv_op *op)
 {
     return op->opcode == KV_OP_XREAD        ? op->count / 2
@@ -110,9 +111,9 @@ void node_blocking_release(struct node *node)
     buffer_release(&blocking->reply);
 }
 
-/* -- Answers ----------------------------------------------------------------------------------- */
+/* -- Replies ----------------------------------------------------------------------------------- */
 
-/* Answers the client with this one piece, or with `reply`. With neither, it was told the answer. */
+/* Every reply to a blocked client ends here, and detaches the client from its entry. */
 void blocked_reply(struct blocked_client *blocked, const struct kv_reply *element,
                    const struct reply *reply)
 {
@@ -137,7 +138,8 @@ static const char stopping[] = "this node is stopping: use another one";
 const char node_cannot_deliver[] =
     "this node is behind the leader, or its disk is full or hangs: use another one";
 
-/* The leader has logged nothing for the wait, and will not. */
+/* Replies to a client that is unblocked without an element. The leader must have logged no pop
+ * for the client, and never will. */
 static void reply_to_end(struct node *node, struct blocked_client *blocked)
 {
     const struct reply refusal = { .type = REPLY_ERROR,
@@ -168,13 +170,14 @@ static void reply_no_space(struct node *node, struct blocked_client *blocked,
                   &(struct reply){ .type = REPLY_ERROR, .error = REPLY_NO_SPACE, .text = why });
 }
 
-/* Whether a leader may have logged a call for it. */
+/* Whether some leader may have logged a pop for this blocked client. */
 static bool may_be_served(const struct blocked_client *blocked)
 {
     return blocked->is_registered || blocked->is_in_doubt;
 }
 
-/* The wait has no client any more. If the leader knows it, it stays until the leader is told. */
+/* Drops an entry that has lost its client. A registered entry stays until the leader has been
+ * notified. */
 static void forget(struct node *node, struct blocked_client *blocked)
 {
     if (!blocked->is_registered) {
@@ -187,7 +190,8 @@ static void forget(struct node *node, struct blocked_client *blocked)
     list_append(&node->blocking.unsent, &blocked->in_list);
 }
 
-/* Ends a wait of which the leader says nothing. If an element still comes, it is put back. */
+/* Fails a blocked client without the leader's confirmation. If a pop for the client is still
+ * applied later, its element is put back. */
 static void give_up(struct node *node, struct blocked_client *blocked, const char *why)
 {
     const bool is_unknown = may_be_served(blocked);
@@ -255,7 +259,8 @@ static void set_due(struct node *node, struct blocked_client *blocked, uint64_t 
     heap_add(&node->blocking.due, &blocked->due);
 }
 
-/* The leader is to forget the wait. If it does not say that it has, the end is unknown. */
+/* Begins to unblock a client: asks the leader to cancel the registration. If the leader does not
+ * confirm that in time, the outcome is unknown. */
 static void end(struct node *node, struct blocked_client *blocked, enum blocked_end why)
 {
     struct node_blocking *blocking = &node->blocking;
@@ -270,12 +275,12 @@ static void end(struct node *node, struct blocked_client *blocked, enum blocked_
     }
     set_due(node, blocked, node->now_ns + NODE_DOUBT_MS * NODE_NS_PER_MS);
     if (!blocked->is_registered)
-        return; /* it keeps its place: perhaps the leader has the first parts of its call */
+        return; /* keep the order: the leader may already have the first parts of this op */
     list_remove(&blocked->in_list);
     list_append(&blocking->unsent, &blocked->in_list);
 }
 
-/* The client is freed when its request is completed. */
+/* Handles a blocked client that has disconnected. Completing its request frees the connection. */
 static void leave(struct node *node, struct blocked_client *blocked)
 {
     static const struct reply none = { .type = REPLY_DONE };
@@ -300,7 +305,8 @@ void node_on_unblock(void *context, struct client *client, enum client_unblock w
 
 static void end_due(struct node *node)
 {
-    const uint64_t calm_ns = node->busy_ns + NODE_DOUBT_MS * NODE_NS_PER_MS; /* breath.h */
+    /* long work extends the time limit (breath.h) */
+    const uint64_t calm_ns = node->busy_ns + NODE_DOUBT_MS * NODE_NS_PER_MS;
     struct heap_item *first;
 
     while ((first = heap_first(&node->blocking.due)) != NULL && first->rank <= node->now_ns) {
@@ -334,8 +340,9 @@ static void give_up_all(struct node *node, const char *why)
             give_up(node, blocking->slots[i], why);
 }
 
-/* Refuses the waits that have certainly taken nothing. The others go on for NODE_DOUBT_MS, since the
- * log may tell; but not to a node that was removed. */
+/* Handles a long time without a leader. Clients that have certainly popped nothing are refused.
+ * The others stay blocked for NODE_DOUBT_MS, since the log may still show their outcome, unless
+ * this node was removed from the cluster. */
 static void do_without_leader(struct node *node, const char *why)
 {
     const struct node_blocking *blocking = &node->blocking;
@@ -360,7 +367,8 @@ void blocked_log_lost_element(struct node *node, const char *why)
                  "why=\"%s\"", why);
 }
 
-/* The calls of waits that were told to a leader may be among the entries that the snapshot covers. */
+/* A received snapshot may cover the pops of registered clients, so their outcomes become
+ * unknown. */
 void node_blocking_on_snapshot(struct node *node)
 {
     const struct node_blocking *blocking = &node->blocking;
@@ -409,14 +417,16 @@ static void send_message(struct node *node, enum peer_block_kind kind,
                               .kind = (uint16_t)kind });
 }
 
-/* The leader forgets all waits, or has done so. */
+/* Marks all blocked clients as unregistered, because the leader has forgotten them or is about
+ * to. */
 static void unregister_all(struct node *node)
 {
     struct node_blocking *blocking = &node->blocking;
     struct list_link *next;
 
     blocking->state = BLOCKING_CLOSED;
-    list_move(&blocking->unsent, &blocking->registered); /* they are told again in the same order */
+    /* they register again in their original order */
+    list_move(&blocking->unsent, &blocking->registered);
     list_move(&blocking->registered, &blocking->unsent);
     for (struct list_link *at = blocking->unsent.next; at != &blocking->unsent; at = next) {
         struct blocked_client *blocked = CONTAINER_OF(at, struct blocked_client, in_list);
@@ -460,7 +470,8 @@ static void sync_with_leader(struct node *node)
         blocking->state = BLOCKING_OPEN;
 }
 
-/* Tells the leader of the wait, in as many parts as there is room for. Returns whether it is told. */
+/* Sends a blocked client's op to the leader, in as many parts as the link has space for. Returns
+ * whether the whole op is sent. */
 static bool send_op(struct node *node, struct blocked_client *blocked)
 {
     const struct node_blocking *blocking = &node->blocking;
@@ -497,8 +508,8 @@ static bool may_send(const struct node *node)
            node_channel_room(node, blocking->leader) > 0;
 }
 
-/* A wait that is over is told all the same, since the leader has to look once: perhaps there are
- * elements. */
+/* Sends registrations and cancellations. A client that has already timed out is registered all
+ * the same, since the leader must check its keys for elements once. */
 static void send_to_leader(struct node *node)
 {
     struct node_blocking *blocking = &node->blocking;
@@ -554,15 +565,16 @@ uint64_t node_blocking_deadline_ns(const struct node *node)
         sooner(&deadline_ns, heap_first(&blocking->due)->rank);
     if (has_caught_up(node))
         sooner(&deadline_ns, blocking->back_ns);
-    if (alone_ns > node->now_ns) /* later, no wait is left that it ends */
+    /* after that time, no client is left that this deadline would refuse */
+    if (alone_ns > node->now_ns)
         sooner(&deadline_ns, alone_ns);
     else if (node_alone_doubt_ns(node) > node->now_ns)
         sooner(&deadline_ns, node_alone_doubt_ns(node));
     return deadline_ns;
 }
 
-/* A node with a full disk may have all entries, and is passed over all the same. So it asks again only
- * after a heartbeat. */
+/* Takes back a registration that the leader has returned. A node with a full disk may have all
+ * entries and still be skipped, so it waits a heartbeat before it registers the client again. */
 static void take_back(struct node *node, struct blocked_client *blocked, uint64_t needed)
 {
     struct node_blocking *blocking = &node->blocking;
@@ -580,7 +592,7 @@ static void take_back(struct node *node, struct blocked_client *blocked, uint64_
     blocking->back_ns = node->now_ns + node->raft.heartbeat_ms * NODE_NS_PER_MS;
 }
 
-/* What the leader says. */
+/* Handles a message from the leader about this node's blocked clients. */
 static void on_reply(struct node *node, uint32_t from, const struct peer_block *message)
 {
     struct node_blocking *blocking = &node->blocking;

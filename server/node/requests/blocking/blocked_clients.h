@@ -1,30 +1,39 @@
-/* Requests that wait for an element, such as BLPOP, at the node of their clients.
+/* Blocked clients (BLPOP, BLMOVE, BZPOPMIN, XREADGROUP BLOCK and the like) at the node to which
+ * they are connected: their *origin*.
  *
- * The log knows nothing of a wait. This node tells the leader, which logs the call that takes the
- * element once there is one (leader_queue.h). So an idle wait costs nothing. The call has the identity of
- * the wait (kv/op/record.h): `client` is the number of this process, `sequence` that of the wait. All
- * nodes carry it out, and this one answers its client.
+ * Blocking writes nothing to the log, so an idle blocked client costs nothing:
  *
- * Two rules keep a wait from being served twice, and a time-out from hiding an element:
+ *   1. The origin *registers* the client's op with the leader.
+ *   2. When a key has an element, the leader logs a non-blocking *pop* (leader_queue.h). The
+ *      pop's record names the origin's process in `client`, and the blocked client in `sequence`
+ *      (kv/op/record.h).
+ *   3. All nodes apply the pop. The origin recognises its client, and replies (deliver.c).
  *
- *   - This node tells the leader of its waits only after it has applied all that may have been logged
- *     for them before. So when the leader, its term or the link to it is new, this node first asks
- *     for the leader's last entry. That also makes the leader forget all waits of this node.
- *   - A wait ends without an element only after the leader has said that it has logged nothing for
- *     it, and will not.
+ * How BLPOP survives a failover. Registrations die with their leader, but the origin still has
+ * every blocked client. When the leader, its term or the link to it changes:
  *
- * If this node ends a wait in any other way, it tells the leader, which would serve it otherwise. While
- * this node is behind, the leader may give a wait back (leader_queue.h). Its client goes on waiting, and the
- * wait is told again when this node has caught up.
+ *   1. The origin asks the leader for its last log index. That also makes the leader forget all
+ *      registrations of this origin.
+ *   2. The origin applies the log up to that index. If a pop of the old leader has survived, it
+ *      is among those entries, and its client gets the element as usual.
+ *   3. The origin registers the clients that are still blocked, with their ages, so they keep
+ *      their order. No earlier pop can come any more, so no client is served twice.
  *
- * If the client has gone when the element comes, it is put back where it was taken from: by a wait
- * without a client, whose call the leader logs at once. If the key has gone with the element, it
- * comes back with its expiry. What BLMOVE has moved stays; and
- * what XREADGROUP has read is pending.
+ * A timeout never hides an element: a client gets its null reply only after the leader has
+ * confirmed that it has logged no pop for the client, and will log none. If the origin unblocks
+ * a client in any other way, it cancels the registration, or the leader would still pop for it.
+ * The leader may also return a registration to an origin that lags (leader_queue.h). The client
+ * then stays blocked, and is registered again when the origin has caught up.
  *
- * What remains unknown: a wait whose call a snapshot may cover, one to whose end the leader says
- * nothing for NODE_DOUBT_MS, and one that a leader has known, when there has been none for as long. If
- * an element comes after that, it is put back too. */
+ * If the client has disconnected when its pop is applied, the origin puts the element back where
+ * it was: it registers a push without a client, which the leader logs at once. A key that the
+ * pop had emptied gets its expiry back. An element that BLMOVE has moved stays moved, and an
+ * entry that XREADGROUP has read stays in the group's pending list.
+ *
+ * The outcome is unknown, and the client gets an error that says so, in three cases: a snapshot
+ * may cover its pop; the leader does not confirm its cancellation within NODE_DOUBT_MS; or it
+ * was registered, and there has been no leader for that long. An element that still arrives
+ * afterwards is put back too. */
 #pragma once
 
 #include <stdbool.h>
@@ -40,17 +49,18 @@
 struct node;
 struct reader;
 
-/* Of one wait; and what all waits of a node may take here, which is also what they may take in the
- * leader. */
+/* The most keys of one blocked client; and the memory for all blocked clients of a node, which
+ * also bounds their memory at the leader. */
 #define BLOCKED_KEYS_MAX 1024u
 #define BLOCKING_BYTES_MAX (64u << 20)
-#define BLOCKING_SENT_MAX 1024u /* in one turn: a new leader is to be told of all */
-/* What a wait takes besides its call, and besides that for each key. */
+#define BLOCKING_SENT_MAX 1024u /* registrations sent in one turn: a new leader needs all of them */
+/* The memory charged for a blocked client besides its op, and for each of its keys. */
 #define BLOCKED_BYTES 256u
 #define BLOCKED_KEY_BYTES 192u
 
-/* The number of a wait has its place among the node's waits, which are dense, in the lower bits. In the
- * log, the highest bit says that a value of another type is an answer, and not just nothing. */
+/* The low bits of a blocked client's number are its slot in the origin's table, which is dense.
+ * In the log, the highest bit means that a key of the wrong type fails with WRONGTYPE, instead
+ * of counting as empty. */
 #define BLOCKED_SLOT_BITS 24
 #define BLOCKED_SLOT(number) ((uint32_t)(number) & ((1u << BLOCKED_SLOT_BITS) - 1))
 #define BLOCKED_FAILS_ON_WRONG_TYPE (UINT64_C(1) << 63)
@@ -58,31 +68,31 @@ struct reader;
 enum blocked_end {
     BLOCKED_STILL,
     BLOCKED_TIMED_OUT,
-    BLOCKED_UNBLOCKED, /* with an error */
+    BLOCKED_UNBLOCKED, /* by CLIENT UNBLOCK ERROR */
     BLOCKED_STOPPED,
-    BLOCKED_LEFT, /* the client has gone */
+    BLOCKED_LEFT, /* the client has disconnected */
 };
 
-/* Only blocked_clients.c and xread.c look into it. */
+/* A blocked client at its origin, or a push that puts elements back. Private to blocking/. */
 struct blocked_client {
-    struct heap_item due;     /* when its time is up, or its end is in doubt for too long */
-    struct list_link in_list; /* `untold`, `told` or `back`; a wait that reads is in none */
+    /* when the client times out, or its cancellation has been in doubt for too long */
+    struct heap_item due;
+    struct list_link in_list; /* in `unsent`, `registered` or `back`; an XREAD is in no list */
     uint64_t number, began_ns;
-    struct client *client; /* NULL: puts something back, or the client has gone */
-    struct reader
-        *readers; /* one for each key that it reads; NULL: the leader takes elements for it */
+    struct client *client;  /* NULL: the op puts elements back, or the client has disconnected */
+    struct reader *readers; /* XREAD: one for each key. NULL: the leader pops for this client */
     enum blocked_end end;
-    bool is_registered; /* to the leader */
-    bool is_in_doubt;   /* a former leader may have logged its call */
+    bool is_registered; /* the current leader has the whole op */
+    bool is_in_doubt;   /* a former leader may have logged a pop for this client */
     bool noreply;
     uint32_t keys;
-    uint32_t size, sent; /* bytes of the call */
+    uint32_t size, sent; /* the size of `op`, and how much of it was sent to the leader */
     uint8_t op[];
 };
 
 enum node_blocking_state {
-    BLOCKING_CLOSED,  /* no leader knows any wait, or it may forget them */
-    BLOCKING_SYNCING, /* the leader was asked for its last entry */
+    BLOCKING_CLOSED,  /* no leader has registrations of this node, or it may forget them */
+    BLOCKING_SYNCING, /* this node asks for the leader's last index, and applies up to it */
     BLOCKING_OPEN,
 };
 
@@ -90,54 +100,59 @@ struct node_blocking {
     struct blocked_client **slots;
     uint32_t count, capacity, last_slot;
     uint64_t last_number;
-    uint64_t origin; /* this process, in the log; 0: there was no wait yet */
-    uint64_t bytes;  /* see BLOCKING_BYTES_MAX */
+    uint64_t origin; /* identifies this process in the log; 0: no client has blocked yet */
+    uint64_t bytes;  /* memory charged against BLOCKING_BYTES_MAX */
     struct heap due;
     struct list_link unsent,
-        registered;               /* waits of which the leader is to be told something; the rest */
-    struct list_link woken;       /* xread.h */
-    struct list_link back;        /* the leader has given them back: they are told again */
-    uint64_t back_index, back_ns; /* once this entry is applied, and not before this time */
+        /* clients with a registration or cancellation still to send, and those without */
+        registered;
+    struct list_link woken; /* XREAD clients whose streams have changed (xread.h) */
+    struct list_link back;  /* clients whose registrations the leader has returned */
+    /* `back` registers again once this index is applied, and not before this time */
+    uint64_t back_index, back_ns;
 
     enum node_blocking_state state;
     uint32_t leader;
     uint64_t term;
-    uint64_t needed; /* the leader's last entry when it was asked; 0: not known yet */
+    uint64_t needed; /* the last log index that the leader has reported; 0: not known yet */
 
-    struct buffer reply;     /* of the call that is applied, if its client has gone */
-    int64_t expires_unix_ms; /* when its key was to expire before; -1: never */
+    /* the reply of the pop being applied, if its client has disconnected */
+    struct buffer reply;
+    int64_t expires_unix_ms; /* the expiry of that pop's key before the pop; -1: none */
 };
 
-extern const char node_cannot_deliver[]; /* the error of a wait that was given back */
+/* the error for a client whose registration the leader has returned */
+extern const char node_cannot_deliver[];
 
 void node_blocking_init(struct node_blocking *blocking);
 void node_blocking_release(struct node *node);
 /* Returns why a client cannot block on this op now, and sets `error`; or NULL if it can. */
 const char *node_why_cannot_block(struct node *node, const struct kv_op *op,
                                   enum reply_error *error);
-/* For xread.c. When the time of a request is up; 0: never. */
+/* The time at which a blocking request times out; 0: never. */
 uint64_t node_block_due_ns(const struct node *node, const struct request *request);
 struct blocked_client *node_block_client(struct node *node, struct client *client,
                                          const struct kv_op *op, bool noreply, uint64_t due_ns);
-/* Its client was told the answer. */
+/* Completes the request of a blocked client whose listener already has the reply. */
 void node_complete_blocked(struct node *node, struct blocked_client *blocked);
-/* For clients_owner.on_unblock. */
+/* Unblocks a client after CLIENT UNBLOCK or a disconnect: clients_owner.on_unblock. */
 void node_on_unblock(void *context, struct client *client, enum client_unblock why);
-/* If the command was logged for a wait of this node, or by this leader for one of any node, applies it
- * and returns true. */
+/* Applies the record and returns true if it was logged for a blocked client of this node, or by
+ * this leader for a blocked client of any node. */
 bool node_apply_pop(struct node *node, const struct kv_record *record);
 void node_on_block(void *context, uint32_t from, const struct peer_block *message);
-/* Sends a message, also to this node itself. */
+/* Sends a message about a blocked client. `to` may be this node. */
 void node_send_block(struct node *node, uint32_t to, const struct peer_block *message);
 /* Call it when the link to `peer` is lost. */
 void node_blocking_lost(struct node *node, uint32_t peer);
 /* Call it when a snapshot replaces the store. */
 void node_blocking_on_snapshot(struct node *node);
-/* Call it once a turn. */
+/* Handles timeouts, and sends registrations to the leader. Call it once a turn. */
 void node_blocking_turn(struct node *node);
-uint64_t node_blocking_deadline_ns(const struct node *node); /* 0: none */
-/* These end all waits, because this node is stopping: as soon as the leader has let go of them, and
- * at once. */
+/* when node_blocking_turn() is due; 0: never */
+uint64_t node_blocking_deadline_ns(const struct node *node);
+/* These unblock all clients because this node is stopping. node_unblock_all() waits for the
+ * leader to confirm each cancellation; node_fail_blocked() does not wait. */
 void node_unblock_all(struct node *node);
 void node_fail_blocked(struct node *node);
 

@@ -1,6 +1,7 @@
-/* The keys that clients wait for, at this node or, if it leads, at any. They have an entry for each
- * way of waiting, so that a write to a key costs one lookup, whoever waits for it. A stream may
- * have thousands of groups, so their entries are not among those of the key: one entry lists them. */
+/* The hash table of keys on which clients are blocked: this node's clients, and on the leader
+ * those of all nodes. A key has one entry for each kind of blocking, so a write to the key costs
+ * one lookup however many clients are blocked. A stream may have thousands of consumer groups,
+ * so their entries are hashed by group, and one entry of the stream lists them. */
 #pragma once
 
 #include <stdbool.h>
@@ -13,55 +14,58 @@
 struct node;
 
 enum blocked_key_kind {
-    BLOCKED_ON_LIST, /* the leader takes what comes: leader_queue.h */
+    BLOCKED_ON_LIST, /* the leader pops from the list (leader_queue.h) */
     BLOCKED_ON_ZSET,
-    BLOCKED_ON_GROUP,  /* the same, of what a group of a stream has not read */
-    BLOCKED_ON_GROUPS, /* has no waits, but the entries of a stream's groups */
-    BLOCKED_ON_STREAM, /* this node reads it: xread.h */
+    BLOCKED_ON_GROUP,  /* XREADGROUP: the leader reads new entries for one consumer group */
+    BLOCKED_ON_GROUPS, /* has no clients; lists the BLOCKED_ON_GROUP entries of a stream */
+    BLOCKED_ON_STREAM, /* XREAD: this node reads the stream by itself (xread.h) */
 };
 
 struct blocked_key {
-    struct blocked_key *next; /* in the bucket */
+    struct blocked_key *next; /* the next entry of the hash bucket */
     uint64_t hash;
     uint32_t references;
     uint32_t database;
     enum blocked_key_kind kind;
     union {
-        struct list_link readers;   /* BLOCKED_ON_STREAM */
-        struct list_link groups;    /* BLOCKED_ON_GROUPS */
-        struct list_link in_groups; /* BLOCKED_ON_GROUP */
+        struct list_link readers;   /* BLOCKED_ON_STREAM: its XREAD clients */
+        struct list_link groups;    /* BLOCKED_ON_GROUPS: the entries of the stream's groups */
+        struct list_link in_groups; /* BLOCKED_ON_GROUP: the link in `stream->groups` */
     };
-    struct blocked_key *stream; /* BLOCKED_ON_GROUP: the entry that lists it, which it holds */
-    /* For leader_queue.c. */
+    /* BLOCKED_ON_GROUP: a reference to the entry that lists this group */
+    struct blocked_key *stream;
+    /* The following fields are used only on the leader (leader_queue.h). */
     struct list_link in_changed;
-    struct heap queue; /* the waits that no call was logged for, by their age */
-    uint64_t batch; /* has calls for elements that were there; the key waits until it is applied */
-    uint64_t unsure_batch; /* this batch has calls behind a write that may bring nothing */
+    struct heap queue; /* the registrations that have no pop in the log, oldest first */
+    /* this batch pops elements that the key already had; the key is not checked again until the
+     * batch is applied */
+    uint64_t batch;
+    uint64_t unsure_batch; /* this batch has pops after a write that may push nothing */
     uint32_t size, group_size;
-    uint8_t bytes[]; /* the key's name, and that of the group */
+    uint8_t bytes[]; /* the key's name, then the consumer group's */
 };
 
-/* All zero: none. */
+/* The table of blocked keys. All zero is an empty table. */
 struct blocked_keys {
     struct blocked_key **buckets; /* by hash */
     uint32_t count, capacity;
-    uint32_t streams;      /* of kind BLOCKED_ON_STREAM */
-    bool have_all_changed; /* by the entry that is being applied */
+    uint32_t streams;      /* how many entries are of kind BLOCKED_ON_STREAM */
+    bool have_all_changed; /* the log entry being applied may have changed any key */
 };
 
-/* NULL: the key has no such entry. Not for BLOCKED_ON_GROUP. */
+/* Returns the key's entry of this kind, or NULL. `kind` must not be BLOCKED_ON_GROUP. */
 struct blocked_key *blocked_key_find(const struct node *node, enum blocked_key_kind kind,
                                      uint32_t database, const struct kv_argument *name);
-/* Makes the entry if there is none. It exists until all have let it go. `group` is empty but for
- * BLOCKED_ON_GROUP. */
+/* Returns a reference to the key's entry, and creates the entry if needed. The last
+ * blocked_key_unref() frees it. `group` is empty except for BLOCKED_ON_GROUP. */
 struct blocked_key *blocked_key_ref(struct node *node, enum blocked_key_kind kind,
                                     uint32_t database, const struct kv_argument *name,
                                     const struct kv_argument *group);
 void blocked_key_unref(struct node *node, struct blocked_key *key);
 void blocked_keys_release(struct blocked_keys *keys);
 
-/* Whether events of the store are needed. */
+/* Whether any client is blocked on a key, so that the store must report changed keys. */
 bool node_has_blocked_keys(const struct node *node);
-/* Those who wait for the key look at it again in this turn. */
+/* Marks a key as changed: it is checked for its blocked clients in this turn. */
 void node_key_changed(struct node *node, uint32_t database, const struct kv_argument *name);
 void node_all_keys_changed(struct node *node);

@@ -7,13 +7,13 @@
 #include "server/node/state.h"
 #include "server/script/answer.h"
 
-#define NO_KEY (-2) /* an answer of KV_OP_TTL */
-/* A call that puts elements back takes no further one once it has this size. */
+#define NO_KEY (-2) /* the reply of KV_OP_TTL for a missing key */
+/* An op that puts elements back takes no further element once it has this size. */
 #define PUT_BACK_BYTES 32768u
 _Static_assert(PUT_BACK_BYTES / 4 < KV_OP_ARGUMENTS_MAX, "also of empty elements");
 
-/* The arguments of a call that puts back what a call has taken, by its answer: the key, and elements, or
- * scores and members. */
+/* The arguments of the op that undoes a pop, taken from the pop's reply: the key, then list
+ * elements, or scores and members. */
 struct taken {
     struct kv_argument *arguments;
     uint32_t count;
@@ -37,7 +37,8 @@ static void read_taken(const struct buffer *reply, bool is_sorted, struct taken 
                 (struct kv_argument){ element.bytes, element.size };
             taken->count++;
         } else if (element.type ==
-                   KV_REPLY_SCORE) { /* it comes after its member, and goes before */
+                   /* a reply has the score after its member, but ZADD needs it before */
+                   KV_REPLY_SCORE) {
             store_u64(taken->scores[i], (uint64_t)element.number);
             taken->arguments[i - 1] = (struct kv_argument){ taken->scores[i], 8 };
             taken->count++;
@@ -45,8 +46,8 @@ static void read_taken(const struct buffer *reply, bool is_sorted, struct taken 
     }
 }
 
-/* What was taken last must return first, so the call goes before all that the leader has not begun to
- * hear. */
+/* Queues an op that puts elements back. The elements popped last must return first, so the op
+ * goes before all ops that this node has not begun to send to the leader. */
 static void add_first(struct node *node, const struct kv_op *op)
 {
     struct list_link *first = node->blocking.unsent.next;
@@ -69,8 +70,9 @@ static void add_argument(struct buffer *arguments, const struct kv_argument *arg
     buffer_added(arguments, kv_argument_encode(argument, buffer_end(arguments)));
 }
 
-/* Puts back the arguments from `begin` to before `end`. The elements return to the same end of the
- * list, the last one first. Members that are there by now keep their scores. */
+/* Puts back the popped elements from `begin` to before `end`. List elements return to the end
+ * they came from, the last one first. Sorted-set members that were added again meanwhile keep
+ * their new scores. */
 static void put_part_back(struct node *node, const struct kv_op *popped, const struct taken *taken,
                           uint32_t begin, uint32_t end)
 {
@@ -117,7 +119,8 @@ static void put_back(struct node *node, const struct kv_record *record)
     free(taken.scores);
 }
 
-/* A call for a wait of this node was applied. Its answer begins with `first`; see struct hearing. */
+/* Finishes a blocked client of this node whose record was applied: replies, or puts the elements
+ * back if the client has left. `first` is the first element of the reply. */
 static void deliver(struct node *node, const struct kv_record *record, const struct kv_reply *first)
 {
     const bool is_error = first->type == KV_REPLY_ERROR;
@@ -147,7 +150,7 @@ static void keep_number(void *context, const struct kv_reply *reply)
     *number = reply->type == KV_REPLY_NUMBER ? reply->number : 0;
 }
 
-/* Of the key that the call takes from: the first one that exists. */
+/* Returns the expiry of the key that a pop will take from: the first of its keys that exists. */
 static int64_t expiry_of(const struct node *node, const struct kv_record *record)
 {
     const struct kv_op taking = kv_record_op(record);
@@ -168,8 +171,9 @@ static int64_t expiry_of(const struct node *node, const struct kv_record *record
     return expires_unix_ms;
 }
 
-/* A wait does not mind if its key has got a value of another type. But if there is an element, and
- * BLMOVE cannot move it, that is an answer. */
+/* Whether a pop's WRONGTYPE error leaves its client blocked. A client stays blocked if its key
+ * has changed to another type. But if BLMOVE has an element and the destination has the wrong
+ * type, the client gets the error. */
 static bool is_wrong_source(const struct node *node, const struct kv_record *record)
 {
     const struct kv_op move = kv_record_op(record);
@@ -187,9 +191,11 @@ static bool is_wrong_source(const struct node *node, const struct kv_record *rec
     return number == 0;
 }
 
-/* Passes on an answer that has elements. A null or an error is one piece, and may not end the wait. */
+/* A listener that passes on a pop's reply if it has elements. A null or an error is held back,
+ * since the client may have to stay blocked. */
 struct filter {
-    struct kv_listener to; /* the client, or `waits->answer` if that has gone; or none */
+    /* the client; or `blocking->reply` if the client has left; or no listener */
+    struct kv_listener to;
     struct kv_reply first;
     bool has_begun;
 };

@@ -9,7 +9,8 @@
 #include "server/node/requests/blocking/registration.h"
 #include "server/node/state.h"
 
-/* Waits that begin in one turn are served in the order in which they came. */
+/* Clients that block within this time of each other are served in the order in which their
+ * registrations arrived. */
 #define ORDER_NS 1000000u
 
 void node_leader_queue_init(struct node_leader_queue *queue)
@@ -63,7 +64,7 @@ int64_t leader_count_elements(const struct node *node, const struct blocked_key 
     return number;
 }
 
-/* -- Waits ------------------------------------------------------------------------------------- */
+/* -- Registrations----------------------------------------------------------------------------- */
 
 void leader_requeue(struct registration *registration)
 {
@@ -76,7 +77,7 @@ void leader_requeue(struct registration *registration)
     }
 }
 
-/* Nothing more is logged for the wait, and its node is to be told so. */
+/* Ends a registration: no further pop is logged for it, and its origin will be notified. */
 static void finish(struct node *node, struct registration *registration)
 {
     registration->is_queued = false;
@@ -150,7 +151,7 @@ struct registration *node_leader_queue_find(const struct node *node, const struc
     return NULL;
 }
 
-/* How many keys the call may take elements from. That of a wait that puts something back has none. */
+/* How many keys the op may pop from. An op that puts elements back has none. */
 static uint32_t count_keys(const struct kv_op *op)
 {
     switch (op->opcode) {
@@ -166,7 +167,7 @@ static uint32_t count_keys(const struct kv_op *op)
     }
 }
 
-/* Holds the next of these keys. */
+/* Takes a reference to the entry of the op's next key, and advances `offset`. */
 static struct blocked_key *ref_next_key(struct node *node, const struct kv_op *op, size_t *offset)
 {
     const enum blocked_key_kind kind = leader_kind_of(op->opcode);
@@ -195,7 +196,8 @@ static void reserve_slot(struct origin *origin, uint32_t slot)
            (origin->capacity - capacity) * sizeof(struct registration *));
 }
 
-/* When the wait began. Its time on the way here is not known, but a node numbers its waits in order. */
+/* Returns a registration's rank in the queues: the time at which its client blocked. The network
+ * delay is unknown, but an origin numbers its clients in order, and the ranks keep that order. */
 static uint64_t rank_of(struct node *node, struct origin *origin, const struct peer_block *message)
 {
     struct node_leader_queue *queue = &node->leader_queue;
@@ -241,7 +243,7 @@ static void add(struct node *node, struct origin *origin, const struct peer_bloc
     }
     reserve_slot(origin, BLOCKED_SLOT(message->number));
     struct registration **slot = &origin->registrations[BLOCKED_SLOT(message->number)];
-    if (*slot != NULL) /* its node has forgotten it by now */
+    if (*slot != NULL) /* the origin has dropped the client that had this slot */
         free_registration(node, *slot);
     *slot = registration;
     list_append(count > 0 ? &node->leader_queue.fresh : &node->leader_queue.returning,
@@ -263,7 +265,7 @@ static void forget_origin(struct node *node, struct origin *origin)
     origin->is_asked = false;
 }
 
-/* The place of the node; a new one if it has none. */
+/* Returns the origin entry of node `from`, or an unused entry if the node has none. */
 static struct origin *origin_of(struct node *node, uint32_t from)
 {
     struct origin *origin = node->leader_queue.origins;
@@ -271,12 +273,13 @@ static struct origin *origin_of(struct node *node, uint32_t from)
     while (origin->identity != 0 && origin->node != from) {
         origin++;
         assert(origin <
-               node->leader_queue.origins + ORIGINS_MAX); /* those that are lost have none */
+               node->leader_queue.origins + ORIGINS_MAX); /* a disconnected node has no entry */
     }
     return origin;
 }
 
-/* The used places come first. No wait may know its place. */
+/* Removes an origin. The used entries must stay at the front of the array, so the last one moves
+ * into the gap, and its registrations are updated. */
 static void remove_origin(struct node *node, struct origin *origin)
 {
     struct origin *last = node->leader_queue.origins + ORIGINS_MAX - 1;
@@ -309,7 +312,8 @@ void node_leader_queue_clear(struct node *node)
     node_leader_queue_init(queue);
 }
 
-/* The bytes come from another node, so they may be anything. */
+/* Collects the parts of a blocked client's op, and registers the op when it is whole. The bytes
+ * come from another node, so they are validated. */
 static void receive_op(struct node *node, struct origin *origin, const struct peer_block *message)
 {
     struct buffer *parts = &origin->op;
@@ -317,7 +321,8 @@ static void receive_op(struct node *node, struct origin *origin, const struct pe
     size_t size = message->size;
     struct kv_op op;
 
-    if (origin->op_number != message->number) /* that client has left before all was told */
+    /* the previous client left before its op was sent whole */
+    if (origin->op_number != message->number)
         buffer_take(parts, parts->size);
     origin->op_number = message->number;
     if (parts->size > 0 || message->kind == PEER_BLOCK_PART) {
@@ -358,7 +363,7 @@ void node_leader_queue_on_message(struct node *node, uint32_t from,
     }
     struct registration *registration = find(origin, message->number);
     if (registration == NULL)
-        return; /* it has been served: the log tells its node */
+        return; /* already served: the origin learns that from the log */
     registration->is_over = true;
     registration->has_left = message->has_left != 0;
     registration->ticket = node_confirm_leader(node);
@@ -369,8 +374,9 @@ void node_leader_queue_on_message(struct node *node, uint32_t from,
     finish(node, registration);
 }
 
-/* The last entry must cover all that was logged for the node's former waits, which may still be in the
- * turn's batch. */
+/* Reports the last log index to origins that have asked for it. That index must cover all pops
+ * for the origin's earlier registrations, so the report waits while the turn's batch may hold
+ * one. */
 static void send_last_entries(struct node *node)
 {
     const struct node_pending *state = &node->pending;
@@ -417,8 +423,8 @@ static void send_ended(struct node *node)
 
 /* -- Nodes that cannot deliver ----------------------------------------------------------------- */
 
-/* A follower that is far behind reaches the watched entry at some time too. It stays late until it has
- * reached one in time. */
+/* Times how long a follower needs to get one committed entry. Even a follower that is far behind
+ * reaches the watched entry eventually, so it counts as late until it reaches an entry in time. */
 static void watch_pace(const struct node *node, const struct raft_peer *peer,
                        struct follower_pace *pace)
 {
@@ -434,7 +440,8 @@ static void watch_pace(const struct node *node, const struct raft_peer *peer,
         pace->is_late |= is_overdue;
 }
 
-/* The shortest election timeout is a few heartbeats. */
+/* Whether node `id` can deliver elements to its clients. It counts as silent after the shortest
+ * election timeout, which is a few heartbeats. */
 static enum origin_state state_of(const struct node *node, uint32_t id)
 {
     const struct raft *raft = &node->raft;
@@ -493,7 +500,9 @@ void node_leader_queue_turn(struct node *node)
     send_last_entries(node);
 }
 
-/* With a lease, or without other voters, a round is confirmed as it is opened: after the waits' turn. */
+/* With a lease, or without other voters, a read round is confirmed as it opens, which is after
+ * node_leader_queue_turn(). Cancellations that wait for the round then need another turn at
+ * once. */
 uint64_t node_leader_queue_deadline_ns(const struct node *node)
 {
     const struct node_leader_queue *queue = &node->leader_queue;
@@ -518,7 +527,7 @@ void node_leader_queue_dropped(struct node *node)
                         &registration->in_list);
         }
     }
-    node_all_keys_changed(node); /* those that were to be looked at after these calls */
+    node_all_keys_changed(node); /* some keys were to be checked after the dropped pops */
 }
 
 void node_leader_queue_applied(struct node *node, struct registration *registration, bool has_taken)
@@ -527,13 +536,13 @@ void node_leader_queue_applied(struct node *node, struct registration *registrat
 
     if (has_taken) {
         queue->has_served |= registration->origin->node != node->self->id;
-        /* The store tells of no change if the call has failed, or has read for a group. */
+        /* The store reports no changed key if the pop has failed, or was an XREADGROUP. */
         recheck_keys(node, registration);
         free_registration(node, registration);
         return;
     }
     if (!registration->has_pop)
-        return; /* an earlier leader has logged it, and the wait's node was faster to apply it */
+        return; /* an earlier leader logged this pop, and the origin applied it before we did */
     registration->has_pop = false;
     leader_keep_blocked(node, registration);
     recheck_keys(node, registration);

@@ -1,27 +1,34 @@
-/* The leader's list of the keys for whose elements clients wait, at any node (blocked_clients.h).
+/* The leader's queues of blocked clients, one for each key, from all nodes (blocked_clients.h).
  *
- * When a write brings elements, the leader logs a call that takes them right behind it, in the same
- * entry: one for each element, for those who have waited longest; and behind a BLMOVE, for the wait
- * that it feeds. (Scripts come first in an entry, so another one may come between.)
+ * When a write pushes elements, the leader *wakes* clients: it logs pops right after the write,
+ * in the same entry. Each element goes to the client that has been blocked longest. A BLMOVE in
+ * turn wakes a client that is blocked on its destination. (Scripts come first in an entry, so
+ * another script may come between a script's push and the pop.)
  *
- * That is done for the commands that add elements. All others, such as RENAME, are noticed when they
- * are applied: the store tells which keys have changed (kv/store/notify.h), and the leader looks whether they
- * have elements. It also looks when a wait begins, and when a call that it has logged has found
- * nothing. Until that is applied, the wait gets no other one.
+ * Only commands that add elements wake clients in that way. Others, such as RENAME, are noticed
+ * when they are applied: the store reports the changed keys (kv/store/notify.h), and the leader
+ * checks them for elements. The leader also checks a client's keys when the client registers,
+ * and when its pop has found nothing. A client has at most one unapplied pop.
  *
- * An element reaches its client only if the client's node applies the call. So a node is passed over
- * while it does not reply, has a full disk, needs a snapshot, or lacks an entry that committed an
- * election timeout ago. Its waits keep their turns, but get nothing meanwhile. Some go back to the
- * node, which tells them again when it has caught up: those that begin or end beside elements, which
- * may neither take them nor say that there are none; and all, if the node needs a snapshot, after
- * which it could not know that they have taken nothing.
+ * An element reaches its client only if the origin applies the pop. So the leader skips an
+ * origin that does not respond, has a full disk, needs a snapshot, or lacks an entry that
+ * committed an election timeout ago. Its clients keep their ranks, but get nothing meanwhile.
+ * Some registrations are returned to such an origin, which sends them again when it has caught
+ * up:
  *
- * To say that a wait has found nothing is a read: the leader does so only after a read round.
+ *   - those that begin or end while their keys have elements, since the leader may neither pop
+ *     for them nor report that the keys are empty;
+ *   - all of them if the origin needs a snapshot, after which it could not know that they have
+ *     popped nothing.
  *
- * A wait whose call finds the store or the disks full is refused, and the next one has its turn.
+ * To report that a client has found nothing is a read, so the leader does that only after a read
+ * round.
  *
- * The list belongs to a term. A leader that steps down forgets it, and the nodes tell the next
- * one. */
+ * If the store or the disks have no space for a client's pop, that client is refused, and the
+ * next client has its turn.
+ *
+ * The queues belong to one term. A leader that steps down forgets them, and the origins register
+ * with the next leader. */
 #pragma once
 
 #include <stdbool.h>
@@ -38,10 +45,10 @@
 struct node;
 struct registration;
 
-/* Each connected node, and this one. */
+/* One origin for each connected node, and one for this node. */
 #define ORIGINS_MAX (PEERS_LINKS_MAX + 1)
 
-/* Whether a node can deliver elements; if not, why it is passed over. */
+/* Whether an origin can deliver elements to its clients; if not, why the leader skips it. */
 enum origin_state {
     ORIGIN_CAN_DELIVER,
     ORIGIN_SILENT,
@@ -50,62 +57,73 @@ enum origin_state {
     ORIGIN_NEEDS_SNAPSHOT
 };
 
-/* How soon a follower gets what has committed. One entry at a time is watched. */
+/* How quickly a follower receives committed entries. The leader times one entry at a time. */
 struct follower_pace {
     uint32_t node;
     uint64_t index, committed_ns;
-    bool is_late; /* with this entry, or with the one before */
+    bool is_late; /* the follower was late with this entry, or with the previous one */
 };
 
-/* A process with clients that wait. */
+/* A node's process that has registered blocked clients with this leader. */
 struct origin {
     uint32_t node;
-    uint64_t identity;                   /* 0: not used */
-    struct registration **registrations; /* by place: see BLOCKED_SLOT */
+    /* the process, as pops name it in the log; 0: this entry is unused */
+    uint64_t identity;
+    struct registration **registrations; /* indexed by BLOCKED_SLOT() of the client's number */
     uint32_t capacity;
-    struct buffer op;             /* the first parts of the next wait's, */
-    uint64_t op_number;           /* which has this number */
-    uint64_t newest, newest_rank; /* the highest number of its waits so far, and that one's turn */
+    /* the parts received so far of an op that comes in several messages */
+    struct buffer op;
+    uint64_t op_number; /* the number of the blocked client to which `op` belongs */
+    /* the highest client number registered so far, and that client's rank */
+    uint64_t newest, newest_rank;
     enum origin_state state;
-    bool is_asked;  /* it is to be told our last entry, */
-    uint64_t batch; /* once this batch is in the log */
+    bool is_asked;  /* the origin waits for the leader's last log index */
+    uint64_t batch; /* that index is reported once this batch is in the log */
 };
 
 struct node_leader_queue {
     struct origin origins[ORIGINS_MAX];
     struct follower_pace paces[RAFT_PEERS_MAX]; /* in the order of Raft's peers */
     struct list_link changed;                   /* keys that may have elements */
-    struct list_link fresh;                     /* waits whose keys were not looked at yet */
-    struct list_link returning; /* waits that put something back, in the order for the log */
-    struct list_link ended;     /* their nodes are to be told */
-    uint64_t ticket_seen;       /* the newest confirmed read round that these were compared with */
+    /* new registrations whose keys have not been checked yet */
+    struct list_link fresh;
+    /* ops that put elements back, in the order in which they must be logged */
+    struct list_link returning;
+    struct list_link ended; /* ended registrations whose origins are still to be notified */
+    uint64_t ticket_seen;   /* the newest confirmed read round for which `ended` was checked */
     uint64_t last_rank;
-    bool has_served; /* another node's client: that node must learn that the entry has committed */
+    /* a pop for another node's client was applied: notify that node of the commit */
+    bool has_served;
 };
 
 void node_leader_queue_init(struct node_leader_queue *queue);
-/* Forgets all, because the term is over, or the process ends. */
+/* Forgets all registrations, because the term is over or the process ends. */
 void node_leader_queue_clear(struct node *node);
 void node_leader_queue_lost(struct node *node, uint32_t peer);
-/* Handles a message to the leader. */
+/* Handles an origin's message to the leader: a registration, a cancellation, or a request for
+ * the last log index. */
 void node_leader_queue_on_message(struct node *node, uint32_t from,
                                   const struct peer_block *message);
-/* Call it after a command has joined the turn's batch, or the scripts' part of it. Adds the calls of those who wait for what it
- * brings. */
+/* Logs pops for the clients that are blocked on keys to which `op` pushes. Call it after the op
+ * has joined the turn's batch, or the scripts' part of the batch. */
 void node_wake_after(struct node *node, const struct kv_op *op);
-/* Call it once a turn, before the batch is proposed. */
+/* Logs the pops that are due, and replies to origins. Call it once a turn, before the batch is
+ * proposed. */
 void node_leader_queue_turn(struct node *node);
-uint64_t node_leader_queue_deadline_ns(const struct node *node); /* 0: none */
-/* Call it before the turn's batch is dropped. */
+/* when the next turn is due; 0: never */
+uint64_t node_leader_queue_deadline_ns(const struct node *node);
+/* Requeues the clients whose pops are in the turn's batch. Call it before that batch is
+ * discarded. */
 void node_leader_queue_dropped(struct node *node);
-/* For blocked_keys.c. */
+/* Marks a blocked key to be checked for elements in this turn. */
 void node_leader_queue_changed(struct node *node, struct blocked_key *key);
-/* The wait for which this leader has logged the command; NULL: none. */
+/* Returns the registration for which this leader has logged the record, or NULL. */
 struct registration *node_leader_queue_find(const struct node *node,
                                             const struct kv_record *record);
-/* Call it when that command is applied. `has_taken`: the wait is over. */
+/* Call it when the pop of a registration is applied. `has_taken`: the client has its reply, so
+ * the registration ends. */
 void node_leader_queue_applied(struct node *node, struct registration *registration,
                                bool has_taken);
-/* Call it when a command is applied for which node_leader_queue_find() has no wait. The leader may have
- * forgotten one, and others may wait for their turn behind it. */
+/* Call it when an applied record has no registration. The record may be the pop of a forgotten
+ * client, and its keys are checked again for the clients that were queued after it. */
 void node_leader_queue_forgotten(struct node *node, const struct kv_record *record);

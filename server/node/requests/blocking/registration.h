@@ -4,7 +4,7 @@
 
 #include "server/node/requests/blocking/leader_queue.h"
 
-/* A wait's place at one of its keys. */
+/* A registration's position in the queue of one of its keys. */
 struct queued_key {
     struct heap_item in_key;
     struct blocked_key *key;
@@ -12,35 +12,40 @@ struct queued_key {
 };
 
 struct registration {
-    struct list_link in_list; /* `fresh`, `returning` or `ended` */
+    struct list_link in_list; /* in `fresh`, `returning` or `ended` of struct node_leader_queue */
     struct origin *origin;
     uint64_t number;
-    uint64_t after;  /* the first look shows all acknowledged writes, once this entry is applied */
-    uint64_t batch;  /* that has its call, if it is taken */
-    uint64_t ticket; /* of the read round after its end, if it is over */
-    bool moves;      /* it is a BLMOVE */
-    bool is_queued;  /* it was looked for, and waits for an element */
-    bool has_pop;    /* a call was logged for it, and is not applied yet */
-    bool is_over;    /* its node wants to hear that it has ended */
-    bool has_left;   /* nobody waits any more */
-    bool goes_back;  /* to its node, which is passed over */
-    const char *no_space; /* why it is refused; NULL: it is not */
+    /* the keys are first checked once this index is applied, so that the check sees all
+     * acknowledged writes */
+    uint64_t after;
+    uint64_t batch; /* with `has_pop`: the batch that holds the pop */
+    /* with `is_over`: the read round that must be confirmed before the origin is notified */
+    uint64_t ticket;
+    bool moves;           /* the op is a BLMOVE */
+    bool is_queued;       /* the keys were checked, and the client waits for an element */
+    bool has_pop;         /* a pop was logged for the client, and is not applied yet */
+    bool is_over;         /* the origin has cancelled the registration, and awaits confirmation */
+    bool has_left;        /* the client has disconnected */
+    bool goes_back;       /* the registration is returned to its origin, which cannot deliver */
+    const char *no_space; /* why the client is refused; NULL: it is not refused */
     uint32_t key_count, size;
     uint8_t *op;
     struct queued_key keys[];
 };
 
-/* The arguments of XREADGROUP for each key: its name, an empty id, a group and a consumer. */
+/* XREADGROUP has four arguments for each key: the name, an empty id, a group and a consumer. */
 #define GROUP_ARGUMENTS 4
 
-/* What a call takes or gives. */
+/* The kind of blocked key that an opcode pops from or pushes to. */
 enum blocked_key_kind leader_kind_of(enum kv_opcode opcode);
-/* How many elements the key has in the store; -1: its value is of another type, or its group has
- * gone. */
+/* How many elements the key has in the store; -1: the key has another type, or its consumer
+ * group is gone. */
 int64_t leader_count_elements(const struct node *node, const struct blocked_key *key);
-/* Puts the wait among those that are served at its keys, or takes it out. */
+/* Adds the registration to the queues of its keys if it is queued and its origin can deliver;
+ * otherwise removes it from them. */
 void leader_requeue(struct registration *registration);
-/* The wait has found nothing. */
+/* Handles a registration that has found no element: it is queued, unless it was cancelled or
+ * must be returned. */
 void leader_keep_blocked(struct node *node, struct registration *registration);
 void leader_give_back(struct node *node, struct registration *registration);
 bool leader_has_elements(const struct node *node, const struct registration *registration);

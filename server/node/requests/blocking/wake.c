@@ -19,7 +19,7 @@ static bool log_record(struct node *node, const struct kv_record *record, const 
         node_has_long_script(node) || !node_takes_ops(node) || node_awaits_room(node) ||
         node_large_is_next(node) || !node_fits_batch(node, record, &cost))
         return false;
-    /* What is put back was in the store before, so it may exceed StoreBytes. */
+    /* Elements that are put back were in the store before, so they may exceed StoreBytes. */
     const bool puts_back = opcode == KV_OP_LPUSH || opcode == KV_OP_ZADD;
     const char *full = node_why_full(node, record, puts_back ? &no_cost : &cost, &error);
     if (full == NULL)
@@ -29,7 +29,7 @@ static bool log_record(struct node *node, const struct kv_record *record, const 
     return full == NULL;
 }
 
-/* Leaves the call nothing but the arguments for this key. */
+/* Narrows an XREADGROUP to the one stream `key`. */
 static void narrow_to_key(struct kv_op *op, const struct registration *registration,
                           const struct blocked_key *key)
 {
@@ -48,8 +48,8 @@ static void narrow_to_key(struct kv_op *op, const struct registration *registrat
     op->arguments_size = end - begin;
 }
 
-/* The call that takes elements from this key alone: others may have values of another type. NULL: from
- * any. */
+/* Returns the client's pop, narrowed to `key`, since its other keys may have the wrong type. If
+ * `key` is NULL, the pop keeps all keys. */
 static struct kv_op pop_for(const struct registration *registration, const struct blocked_key *key)
 {
     struct kv_op op;
@@ -68,8 +68,8 @@ static struct kv_op pop_for(const struct registration *registration, const struc
     return op;
 }
 
-/* Logs a call for the wait, or refuses the wait. `fails_on_wrong_type`: a value of another type is an answer.
- * Returns false if it must be tried again. What is put back is never refused. */
+/* Logs a pop for the client, or refuses the client for lack of space. Returns false if this must
+ * be retried in a later turn. An op that puts elements back is never refused. */
 static bool wake(struct node *node, struct registration *registration,
                  const struct blocked_key *key, bool fails_on_wrong_type)
 {
@@ -101,7 +101,7 @@ static bool may_wake_after(const struct node *node, const struct blocked_key *ke
     return key->queue.count > 0 && key->unsure_batch < node->pending.batch_first;
 }
 
-/* How many elements the wait takes at most. */
+/* The most elements that the client's pop takes. */
 static int64_t most_of(const struct registration *registration)
 {
     struct kv_op op;
@@ -117,7 +117,8 @@ static struct registration *oldest_at(const struct blocked_key *key)
     return CONTAINER_OF(heap_first(&key->queue), struct queued_key, in_key)->registration;
 }
 
-/* The list to which the wait moves its element, if another one is to be served there; or NULL. */
+/* If the client's logged pop is a BLMOVE, and another client can be woken on its destination,
+ * returns that destination; otherwise NULL. */
 static struct blocked_key *fed_by(const struct node *node, const struct registration *registration)
 {
     struct kv_argument from, to;
@@ -132,9 +133,8 @@ static struct blocked_key *fed_by(const struct node *node, const struct registra
     return key != NULL && may_wake_after(node, key) ? key : NULL;
 }
 
-/* Serves those who have waited longest, until `count` elements are taken. A client that reads for a
- * group does mind if the key has got a value of another type. Returns false if the batch has no room
- * now. */
+/* Wakes the longest-blocked clients of a key until `count` elements are taken. XREADGROUP fails
+ * on a key of the wrong type; other clients stay blocked. Returns false if the batch is full. */
 static bool wake_oldest(struct node *node, struct blocked_key *key, int64_t count)
 {
     while (count > 0 && key->queue.count > 0) {
@@ -151,8 +151,8 @@ static bool wake_oldest(struct node *node, struct blocked_key *key, int64_t coun
     return true;
 }
 
-/* What a call gives to a key, if it is one of the plain ones. Clients wait for lists and sorted sets
- * that do not exist. */
+/* How many elements a plain push adds, and which argument is its key. LPUSHX and ZADD XX count
+ * as none, since clients block only on lists and sorted sets that do not exist. */
 static uint32_t count_pushed(const struct kv_op *op, uint32_t *key_position)
 {
     *key_position = op->opcode == KV_OP_LMOVE;
@@ -169,8 +169,9 @@ static uint32_t count_pushed(const struct kv_op *op, uint32_t *key_position)
     }
 }
 
-/* If the write may bring nothing, the calls behind it may find nothing. Until that is known, other
- * writes serve nobody: they would pass over those who have waited longest. */
+/* Wakes clients for `count` pushed elements. If the push may add nothing, the pops after it may
+ * find nothing. Until that is known, later pushes wake no client: they would skip the clients
+ * that have been blocked longest. */
 static bool wake_for_pushed(struct node *node, struct blocked_key *key, uint32_t count,
                             bool is_sure)
 {
@@ -181,7 +182,8 @@ static bool wake_for_pushed(struct node *node, struct blocked_key *key, uint32_t
     return wake_oldest(node, key, count);
 }
 
-/* If the batch has no room, the key is looked at when the write is applied. */
+/* Wakes clients after one op. If the batch is full, the key is checked when the op is applied
+ * instead. */
 static void wake_after(struct node *node, const struct kv_op *op, bool is_sure)
 {
     struct kv_argument name;
@@ -206,7 +208,8 @@ static void wake_after(struct node *node, const struct kv_op *op, bool is_sure)
             return;
 }
 
-/* A transaction or script may have many calls, behind its watched keys. */
+/* A transaction or script is one MULTI op, whose arguments are its watched keys and then its
+ * ops. */
 void node_wake_after(struct node *node, const struct kv_op *op)
 {
     struct kv_argument item;
@@ -227,8 +230,8 @@ void node_wake_after(struct node *node, const struct kv_op *op)
     }
 }
 
-/* Returns false if the batch has no room now. A key whose calls are under way is marked again when they
- * are applied. */
+/* Wakes clients for the elements that a changed key has. Returns false if the batch is full. A
+ * key with pops in flight is marked as changed again when they are applied. */
 static bool check_key(struct node *node, struct blocked_key *key)
 {
     struct node_pending *state = &node->pending;
@@ -241,7 +244,8 @@ static bool check_key(struct node *node, struct blocked_key *key)
         const uint32_t before = key->queue.count;
         const bool is_lost = count < 0 && key->kind == BLOCKED_ON_GROUP;
         bool has_room = wake_oldest(node, key, count);
-        while (is_lost && has_room && key->queue.count > 0) /* all are to hear of it */
+        /* the group is gone: all its clients get the error */
+        while (is_lost && has_room && key->queue.count > 0)
             has_room = wake_oldest(node, key, 1);
         if (key->queue.count < before)
             key->batch = state->batch_last;
@@ -252,8 +256,8 @@ static bool check_key(struct node *node, struct blocked_key *key)
     return true;
 }
 
-/* The first look: takes what is there, or lets the wait begin. The call has all keys, since writes
- * under way may empty some. */
+/* Checks the keys of a new registration: logs a pop if one has elements, or else queues the
+ * client. The pop names all keys, since writes in flight may empty some. */
 static bool first_check(struct node *node, struct registration *registration)
 {
     if (registration->has_left || !leader_has_elements(node, registration))
@@ -265,7 +269,7 @@ static bool first_check(struct node *node, struct registration *registration)
     return true;
 }
 
-/* The oldest wait that can be looked for now; NULL: there is none. */
+/* Returns the oldest new registration if its keys can be checked now; otherwise NULL. */
 static struct registration *next_fresh(const struct node *node)
 {
     const struct list_link *fresh = &node->leader_queue.fresh;
@@ -285,7 +289,8 @@ static void put_back(struct node *node)
             wake(node, CONTAINER_OF(returning->next, struct registration, in_list), NULL, true);
 }
 
-/* Before the first entry of its term is applied, a leader may lack acknowledged writes. */
+/* A new leader wakes no client before the first entry of its term is applied, since its store
+ * may lack acknowledged writes until then. */
 void leader_wake_turn(struct node *node)
 {
     struct node_leader_queue *queue = &node->leader_queue;

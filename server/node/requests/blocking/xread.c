@@ -7,9 +7,9 @@
 
 #define ID_SIZE 16
 
-/* One of the keys that a client waits for. */
+/* One of the streams on which an XREAD client is blocked. */
 struct reader {
-    struct list_link in_list; /* `readers` of its key, or `woken` */
+    struct list_link in_list; /* in `readers` of the key, or in the node's `woken` */
     struct blocked_key *key;
     struct blocked_client *blocked;
     uint8_t after[ID_SIZE];
@@ -17,15 +17,16 @@ struct reader {
 
 /* -- Reading ----------------------------------------------------------------------------------- */
 
-/* Passes an answer on, unless it says that there is nothing. */
+/* A listener that passes an XREAD's reply on to the client, unless the read has found no
+ * entries. */
 struct filter {
-    struct kv_listener to; /* none: the client wants no answer */
-    struct buffer ids;     /* those after which the client wants to read on */
+    struct kv_listener to; /* no listener if the client has turned replies off */
+    struct buffer ids;     /* for each stream, the id after which the client reads next */
     uint64_t reply_bytes;  /* bytes */
     bool is_again, has_begun, is_nothing;
 };
 
-/* A client that waits does not mind if a key has got a value of another type. */
+/* A client that is already blocked stays blocked if its key changes to another type. */
 static void on_reply(void *context, const struct kv_reply *reply)
 {
     struct filter *filter = context;
@@ -113,7 +114,8 @@ void node_wake_readers(struct node *node, struct blocked_key *key)
     list_move(&key->readers, &node->blocking.woken);
 }
 
-/* Reads this key alone: others may have values of another type. Returns how much was told. */
+/* Repeats a blocked XREAD for one stream only, since its other keys may have the wrong type.
+ * Returns the size of the reply in bytes. */
 static uint64_t read_again(struct node *node, const struct reader *reader)
 {
     struct blocked_client *blocked = reader->blocked;

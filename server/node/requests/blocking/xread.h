@@ -1,9 +1,10 @@
-/* Clients that wait for entries of streams (XREAD BLOCK).
+/* Clients that are blocked in XREAD BLOCK.
  *
- * A read changes nothing, so the leader need not know of it. Such a client first reads as all others
- * do, which shows it all that was acknowledged before. If there is nothing, this node keeps the ids
- * after which it wants to read on, and reads again when it has applied a change of one of the keys.
- * From then on it is a wait like others (blocked_clients.h): its time, its end and its limits are there. */
+ * XREAD changes nothing, so it is not registered with the leader. The client first does an
+ * ordinary linearizable read, which sees all acknowledged writes. If that finds nothing, this
+ * node keeps the last id of each stream, and reads again whenever it has applied a change to one
+ * of the streams. Timeouts, unblocking and limits are those of all blocked clients
+ * (blocked_clients.h). */
 #pragma once
 
 #include "kv/op/op.h"
@@ -14,14 +15,15 @@
 struct node;
 struct blocked_client;
 
-/* So many clients are read for in a turn, and as many bytes told. */
+/* The most blocked XREADs that one turn repeats, and the most reply bytes that they produce in
+ * it. */
 #define READERS_WOKEN_MAX 256u
 #define READERS_BYTES_MAX (1u << 20)
 
 /* Makes the ordinary read with which an XREAD BLOCK begins. */
 struct request node_first_xread(const struct node *node, const struct request *request);
-/* The same for the call that node_take_reader() has made. Returns false if the client waits from now
- * on, and is not to be completed. */
+/* Serves the read that node_first_xread() has made. Returns false if the read found nothing: the
+ * client is now blocked, and its request must not be completed. */
 bool node_xread_or_block(struct node *node, const struct pending_request *pending,
                          const struct kv_op *op, uint64_t clock_ms);
 static inline bool node_may_block(const struct kv_op *op)
@@ -30,5 +32,6 @@ static inline bool node_may_block(const struct kv_op *op)
 }
 void node_wake_readers(struct node *node, struct blocked_key *key);
 void node_drop_readers(struct node *node, struct blocked_client *blocked);
-/* Call it once a turn, when the turn's entries are applied. */
+/* Repeats the reads of woken XREAD clients. Call it once a turn, after the turn's entries are
+ * applied. */
 void node_readers_turn(struct node *node);

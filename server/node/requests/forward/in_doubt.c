@@ -15,7 +15,7 @@ static bool is_too_long(const struct forward_queue *queue, size_t before)
            queue->kept.size - before > QUEUE_SHORT_BYTES_MAX;
 }
 
-/* An answer that will be dropped is not collected to its end. */
+/* Collects a reply in `kept`, but stops once the reply is too long to be kept. */
 static void keep_element(void *context, const struct kv_reply *answer)
 {
     struct forward_queue *queue = context;
@@ -30,7 +30,8 @@ static size_t begin_reply(struct forward_queue *queue, struct kv_listener *liste
     return queue->kept_before = queue->kept.size;
 }
 
-/* `before`: the size of `kept` before the answer to the next request. */
+/* Records the outcome of the request `seen`, whose reply begins at offset `before` of `kept`. A
+ * reply that is too long is dropped. */
 static void end_reply(struct forward_queue *queue, size_t before)
 {
     struct node_forwarded *next = forward_queue_at(queue, queue->seen);
@@ -49,8 +50,8 @@ static void pass_seen(struct forward_queue *queue)
     queue->seen++;
 }
 
-/* Answers a read as of now, since the next write of its stream is about to be applied. Returns false
- * if it is a script that writes. */
+/* Serves a forwarded read from the local store, just before the next write of its channel is
+ * applied. Returns false if the request is a script that writes. */
 static bool read_now(struct node *node, struct forward_queue *queue)
 {
     struct kv_listener listener;
@@ -71,7 +72,8 @@ static bool read_now(struct node *node, struct forward_queue *queue)
     return true;
 }
 
-/* Of a script that this node has run as the leader: the answer follows the request. */
+/* Keeps the reply of a script that this node ran as the leader. That reply is stored after the
+ * encoded request. */
 static void keep_own_reply(struct forward_queue *queue)
 {
     const uint8_t *bytes = buffer_front(&queue->requests) + queue->seen_bytes;
@@ -83,7 +85,8 @@ static void keep_own_reply(struct forward_queue *queue)
     end_reply(queue, before);
 }
 
-/* The leader has passed over the next request, since it took a later one. */
+/* Decides the request `seen`, which has no record in the log although a later request of its
+ * channel has one. */
 static void pass_over(struct node *node, struct forward_queue *queue)
 {
     struct node_forwarded *next = forward_queue_at(queue, queue->seen);
@@ -91,15 +94,16 @@ static void pass_over(struct node *node, struct forward_queue *queue)
 
     if (!next->is_write && queue == &node->deposed.queues[DEPOSED_SCRIPTS])
         keep_own_reply(queue);
-    else if (queue->seen < queue->in_snapshot) /* a read could see later writes of its connection */
+    /* after a snapshot, a read could see later writes of its connection */
+    else if (queue->seen < queue->in_snapshot)
         next->outcome = next->is_write ? FORWARDED_IN_SNAPSHOT : FORWARDED_REFUSED;
     else if (!may_read || !read_now(node, queue))
         next->outcome = FORWARDED_REFUSED;
     pass_seen(queue);
 }
 
-/* The answer of a script is the last thing in its command, unless it is too long
- * (SCRIPT_LOGGED_BYTES_MAX). */
+/* Keeps the reply of a forwarded script. The leader logs that reply as the last op of the
+ * script's record, unless it exceeds SCRIPT_LOGGED_BYTES_MAX. */
 static void keep_logged_reply(struct forward_queue *queue, const struct kv_record *record)
 {
     const struct kv_op op = kv_record_op(record);
@@ -121,8 +125,8 @@ static void keep_logged_reply(struct forward_queue *queue, const struct kv_recor
     end_reply(queue, before);
 }
 
-/* A leader runs a transaction as a program if it may be too much work. Then the log has other calls than
- * the request, and the answer behind them. */
+/* Whether the leader ran a forwarded transaction as a script, which it does if the cost may be
+ * too high. The record then differs from the request: it has the writes, and then the reply. */
 static bool ran_as_script(const struct node *node, const struct forward_queue *queue,
                           const struct kv_record *record)
 {
@@ -156,8 +160,9 @@ static void apply_next(struct node *node, struct forward_queue *queue,
     pass_seen(queue);
 }
 
-/* Whether the command is of a program that has written nothing, and only moves the log clock. A leader
- * of release 0.2.0 gives it the request's identity, though it has no answer. */
+/* Whether the record comes from a script that wrote nothing, and only advances the log clock. A
+ * leader of release 0.2.0 gives such a record the request's identity, although it holds no
+ * reply. */
 static bool only_moves_clock(const struct kv_record *record)
 {
     const struct kv_op op = kv_record_op(record);
@@ -169,7 +174,7 @@ static bool only_moves_clock(const struct kv_record *record)
            kv_op_decode(item.bytes, item.size, &only) && only.opcode == KV_OP_LITERAL;
 }
 
-/* Finds the lane that has the command, and its number there. */
+/* Finds the queue with the forwarded request that became this record, and the request's number. */
 static struct forward_queue *find_forwarded(struct node *node, uint64_t term,
                                             const struct kv_record *record, uint64_t *number)
 {
@@ -177,12 +182,14 @@ static struct forward_queue *find_forwarded(struct node *node, uint64_t term,
         struct forward_queue *queue = &node->forward.queues[i];
         *number = queue->base + record->sequence;
         if (queue->identity == record->client && queue->term == term)
-            return *number >= queue->seen && *number < queue->last ? queue : NULL; /* answered */
+            /* NULL: already replied to */
+            return *number >= queue->seen && *number < queue->last ? queue : NULL;
     }
     return NULL;
 }
 
-/* The same for a write of this node's own clients. */
+/* Finds the queue and number of a write that this node proposed for its own client before it
+ * stepped down. */
 static struct forward_queue *find_deposed(struct node *node, struct raft_pos pos, uint32_t position,
                                           uint64_t *number)
 {
@@ -218,9 +225,9 @@ bool node_apply_forwarded(struct node *node, struct raft_pos pos, uint32_t posit
     return true;
 }
 
-/* -- When the stream is closed ----------------------------------------------------------------- */
+/* -- When the channel is closed ---------------------------------------------------------------- */
 
-/* For outcomes without an answer. */
+/* The errors for outcomes that have no kept reply. */
 static const struct reply replies[] = {
     [FORWARDED_OPEN] = { .type = REPLY_ERROR,
                          .error = REPLY_TIMEOUT,
@@ -241,14 +248,15 @@ static const struct reply replies[] = {
                                         "it did: this may or may not have taken effect" },
 };
 
-/* In the text protocol, this tells the client to look for the leader. */
+/* This error makes a client of the text protocol look for the new leader. */
 static const struct reply refusal_in_text = {
     .type = REPLY_ERROR,
     .error = REPLY_UNAVAILABLE,
     .text = "the leadership was lost before this was carried out: ask the next leader",
 };
 
-/* NULL: there is an answer. A read has no other outcome. */
+/* Returns the error for a request's outcome, or NULL if its reply was kept. A read without a
+ * kept reply is always refused. */
 static const struct reply *reply_of(const struct node_forwarded *forwarded)
 {
     uint8_t outcome = forwarded->is_write || forwarded->outcome == FORWARDED_REPLIED
@@ -262,7 +270,7 @@ static const struct reply *reply_of(const struct node_forwarded *forwarded)
                : &replies[outcome];
 }
 
-/* Answers the first request, as its outcome says. */
+/* Replies to the first request of the queue according to its outcome, and removes the request. */
 static void reply_to_first(struct node *node, struct forward_queue *queue)
 {
     const struct node_forwarded *first = forward_queue_at(queue, queue->first);
@@ -302,7 +310,8 @@ bool forward_queue_is_decided(const struct node *node, const struct forward_queu
            (queue->until != 0 && node->applied_index >= queue->until);
 }
 
-/* A read can be sent again in any case, except before a write of the same client. */
+/* Reads at the end of the requests in doubt can be sent again at once. A read before a write
+ * cannot, since it might then see that write. */
 static void trust_reads(struct forward_queue *queue)
 {
     while (forward_queue_is_in_doubt(queue) &&
@@ -310,8 +319,8 @@ static void trust_reads(struct forward_queue *queue)
         queue->in_doubt--;
 }
 
-/* Whether the next leader may get the first request, though it has not taken effect and a later one
- * has: only if that is not of the same connection. */
+/* Whether the first request can be sent to the next leader, although a later request has taken
+ * effect before it. That is safe only if its connection has no other pending request. */
 static bool may_go_again(const struct forward_queue *queue)
 {
     const struct node_forwarded *first = forward_queue_at(queue, queue->first);

@@ -55,7 +55,8 @@ void forward_queue_defer(struct forward_queue *queue)
 {
     struct node_forwarded first = *forward_queue_at(queue, queue->first);
 
-    buffer_must_reserve(&queue->requests, first.size); /* first, since it may move the front */
+    /* reserve first: growing may move the bytes that are copied */
+    buffer_must_reserve(&queue->requests, first.size);
     buffer_add(&queue->requests, buffer_front(&queue->requests), first.size);
     (void)forward_queue_pop(queue);
     first.kept = 0;

@@ -12,7 +12,7 @@ bool node_takes_channels(const struct node *node, uint32_t peer)
 size_t node_channel_room(const struct node *node, uint32_t peer)
 {
     if (peer == node->self->id)
-        return PEER_CHANNEL_BYTES_MAX; /* also after it has stopped leading, for the last answers */
+        return PEER_CHANNEL_BYTES_MAX; /* even after stepping down, for the last replies */
     return node_takes_channels(node, peer) ? peers_channel_room(node->peers, peer) : 0;
 }
 
@@ -24,9 +24,10 @@ void node_send_channel(struct node *node, uint32_t peer, const struct peer_chann
         peers_send_channel(node->peers, peer, piece);
 }
 
-/* -- Answers ----------------------------------------------------------------------------------- */
+/* -- Replies ----------------------------------------------------------------------------------- */
 
-/* Sends answers in pieces as large as the link accepts. */
+/* Sends replies to the forwarding node, in frames as large as the link accepts. Returns the
+ * bytes sent. */
 static size_t send_replies(void *context, const struct iovec *parts, int part_count)
 {
     struct node_channel *channel = context;
@@ -57,7 +58,8 @@ static size_t send_replies(void *context, const struct iovec *parts, int part_co
     return sent;
 }
 
-/* The last frame. `last_index`: see receiver.h; 0: not asked for. */
+/* Sends the channel's last frame. `last_index` is the leader's last log index (receiver.h), or 0
+ * if the sender has not asked for it. */
 static void end_replies(struct node *node, const struct node_channel *channel, uint64_t taken,
                         uint64_t last_index)
 {
@@ -88,7 +90,7 @@ static void on_end(void *context, uint64_t taken)
         end_replies(node, channel, taken, 0);
 }
 
-/* Whether all that was taken from the stream is in the log, or never will be. */
+/* Whether every request taken from the channel is in the log by now, or never will be. */
 static bool has_entered(const struct node *node, const struct node_channel *channel)
 {
     return channel->client == NULL && !node_has_long_script(node) &&
@@ -122,7 +124,8 @@ static struct node_channel *find(struct node *node, uint32_t from, uint64_t numb
     return NULL;
 }
 
-/* Whether the number is higher than all before. From now on it is not. */
+/* Whether a channel's number is higher than all earlier ones from that node. Records the number,
+ * so it passes only once. */
 static bool is_newest(struct node *node, uint32_t from, uint64_t number)
 {
     struct node_known *known = node_known(node, from);
@@ -202,7 +205,7 @@ static struct node_channel *begin(struct node *node, uint32_t from,
     return channel->client == NULL ? NULL : channel;
 }
 
-/* The other node has given up the stream. */
+/* Handles a sender that has closed its channel, and asks for the leader's last log index. */
 static void close_channel(struct node *node, uint32_t from, const struct peer_channel *piece)
 {
     struct node_channel *channel = find(node, from, piece->number);
@@ -225,7 +228,7 @@ void node_on_channel(void *context, uint32_t from, const struct peer_channel *pi
 {
     struct node *node = context;
 
-    node_resume(node); /* it may have arrived during long work, and tell the time */
+    node_resume(node); /* the frame may have arrived during long work, so read the clock again */
     if (piece->answers) {
         node_forward_answers(node, from, piece);
         return;
@@ -237,7 +240,7 @@ void node_on_channel(void *context, uint32_t from, const struct peer_channel *pi
     struct node_channel *channel = find(node, from, piece->number);
     if (channel == NULL) {
         if (piece->position != 0 || !is_newest(node, from, piece->number))
-            return; /* for a stream that has ended, sent before the other node knew */
+            return; /* a late frame of a channel that has ended */
         channel = begin(node, from, piece);
     }
     if (channel == NULL) {
@@ -245,7 +248,7 @@ void node_on_channel(void *context, uint32_t from, const struct peer_channel *pi
         return;
     }
     if (channel->client == NULL || piece->position != channel->received)
-        return; /* a repeated frame */
+        return; /* a duplicate frame */
     channel->received += piece->size;
     if (!client_feed(channel->client, piece->bytes, piece->size))
         client_hang_up(channel->client);
@@ -255,7 +258,8 @@ void node_retry_channels(struct node *node)
 {
     for (int i = 0; i < NODE_CHANNELS_MAX && node->channel_count > 0; i++) {
         const struct node_channel *channel = &node->channels[i];
-        /* A try in vain would wake a read that waits for these answers, and so in every turn. */
+        /* A retry while the link is full would needlessly wake a read that waits for these
+         * replies to leave, in every turn. */
         if (channel->client != NULL &&
             (channel->is_cut || node_channel_room(node, channel->from) > 0))
             client_retry(channel->client);
@@ -271,7 +275,8 @@ void node_end_channels(struct node *node)
             client_refuse_more(node->channels[i].client);
 }
 
-/* What has not been taken by now is sent again, if the node lives. */
+/* The leader takes no more requests from the lost node's channels. If that node is alive, it
+ * sends them again. */
 void node_channels_lost(struct node *node, uint32_t peer)
 {
     for (int i = 0; i < NODE_CHANNELS_MAX; i++) {

@@ -1,16 +1,16 @@
-/* The leader's end of the streams in which other nodes forward their clients' requests (sender.h).
- * Each stream is a client connection like any other, except for its transport. If the forwarding
- * node is the leader itself, the bytes stay in the process.
+/* The leader's end of the forward channels, in which other nodes send their clients' requests
+ * (sender.h). Each channel is a client connection like any other, except for its transport. If
+ * the sender is the leader itself, the bytes stay in the process.
  *
- * A stream belongs to the term in which it was opened. In a later term its requests are not taken,
- * even if the same node leads again, since the other node goes by the term of the log (in_doubt.h).
- * A leader that steps down answers nothing whose outcome it does not know. It ends the stream, and
- * says how many requests it had taken.
+ * A channel belongs to the term in which it was opened. Its requests are not taken in a later
+ * term, even if the same node leads again, since the sender decides their outcome by the terms
+ * in the log (in_doubt.h). A leader that steps down replies to no request whose outcome it does
+ * not know. It ends the channel, and reports how many requests it had taken.
  *
- * If only the link was lost, the other node asks for the end of its stream. The leader then drops
- * what it has received and not taken, lets all that it had taken enter the log, and names the last
- * entry: `position` in the last frame of answers. Nothing of the stream can follow, since a stream
- * begins only with a higher number than all before. */
+ * If only the link was lost, the sender asks the leader to close the channel. The leader drops
+ * the requests that it has received but not taken, lets the taken ones enter the log, and
+ * reports its last log index: `position` in the last frame of replies. No request of that
+ * channel can follow, since a channel opens only with a higher number than all before. */
 #pragma once
 
 #include <stddef.h>
@@ -23,40 +23,45 @@
 struct node;
 struct client;
 
-/* Three streams from each node, and as many that are ending. */
+/* Three open channels from each node, and as many that are closing. */
 #define NODE_CHANNELS_MAX (6 * (RAFT_PEERS_MAX + 1))
 
 struct node_channel {
     struct node *node;
-    struct client *client; /* NULL: it has ended */
+    /* the connection that stands for the channel; NULL: the channel has ended */
+    struct client *client;
     uint32_t from;
-    uint64_t number, identity;  /* identity: peers_channel_identity() */
-    uint64_t term;              /* in which it was opened */
-    uint64_t received, replied; /* bytes */
-    uint64_t batch;             /* when it ended: the number of the turn's batch (pending.h) */
-    bool is_cut;                /* the link is lost, and answers are dropped */
-    bool is_asked;              /* the other node asks for the last entry */
+    /* the sender's number for the channel, and peers_channel_identity() of it */
+    uint64_t number, identity;
+    uint64_t term;              /* the term in which the channel was opened */
+    uint64_t received, replied; /* bytes of requests received, and of replies sent */
+    /* the number of the turn's batch (pending.h) when the channel ended */
+    uint64_t batch;
+    bool is_cut;   /* the link is lost, so replies are dropped */
+    bool is_asked; /* the sender waits for the leader's last log index */
 };
 
-/* Whether requests can be sent to `peer`, which may be this node. */
+/* Whether requests can be forwarded to `peer` now. `peer` may be this node. */
 bool node_takes_channels(const struct node *node, uint32_t peer);
 /* The number of bytes that can be sent to `peer` now. */
 size_t node_channel_room(const struct node *node, uint32_t peer);
 void node_send_channel(struct node *node, uint32_t peer, const struct peer_channel *piece);
-/* The node whose requests come through this client, which must be a stream. */
+/* Returns the node that forwards requests through `client`, which must be a forward channel. */
 uint32_t node_channel_from(const struct client *client);
-/* Gives the client's current request its identity in the log (in_doubt.h), if it is a stream. */
+/* If `client` is a forward channel, gives the record the identity of its current request
+ * (in_doubt.h). */
 void node_identify(const struct client *client, struct kv_record *record);
-/* Whether this node may leave the client's requests unanswered when it steps down, since the node
- * that forwards them learns their outcome from the log. */
+/* Whether this node, having stepped down, may leave the client's requests without replies: the
+ * node that forwards them learns their outcome from the log. */
 bool node_channel_has_log(const struct node *node, const struct client *client);
 void node_on_channel(void *context, uint32_t from, const struct peer_channel *piece);
-/* Call it once a turn. Tries again to send answers for which there was no room. */
+/* Retries the replies for which a link had no space. Call it once a turn. */
 void node_retry_channels(struct node *node);
-/* Call it once a turn, after the batch was proposed. Names the last entry to nodes that ask. */
+/* Reports the last log index to senders that have closed a channel. Call it once a turn, after
+ * the batch was proposed. */
 void node_report_last_entries(struct node *node);
-/* Ends all streams, because this node no longer leads. Requests that it has taken are still
- * answered. */
+/* Ends all channels, because this node is no longer the leader. Requests that were already taken
+ * still get their replies. */
 void node_end_channels(struct node *node);
 /* Call it when the link to `peer` is lost. */
 void node_channels_lost(struct node *node, uint32_t peer);

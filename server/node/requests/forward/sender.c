@@ -9,19 +9,19 @@
 #include "server/client/script_op.h"
 #include "server/node/state.h"
 
-/* Beyond these limits, clients are not read, and their requests wait at the connections. */
+/* While a forward queue exceeds these limits, new requests are held at their connections. */
 #define QUEUE_BYTES_MAX (8u << 20)
 #define QUEUE_REQUESTS_MAX 65536u
-/* Requests wait this many election time-outs for a leader. The first two elections may fail, for
- * example if the votes are split. */
+/* Requests wait this many election timeouts for a leader. The first two elections may fail, for
+ * example by a split vote. */
 #define FORWARD_ELECTIONS 3
-/* A script goes to no further leader when so many were lost in the middle of it: it may be what has
- * ended them. */
+/* A script is not sent again after this many leaders were lost while running it: the script may
+ * be what has killed them. */
 #define FORWARD_LOSSES_MAX 2
 
-/* -- What waits -------------------------------------------------------------------------------- */
+/* -- Pending requests -------------------------------------------------------------------------- */
 
-/* Encodes a request, and returns its size. */
+/* Appends an encoded request to the queue's bytes, and returns its size. */
 static uint32_t put(struct node *node, struct forward_queue *queue, const struct request *request)
 {
     const struct forward_codec_request made = forward_codec_make_request(request);
@@ -72,9 +72,10 @@ static void give_up(struct node *node, struct forward_queue *queue, const char *
     }
 }
 
-/* -- Streams ----------------------------------------------------------------------------------- */
+/* -- Channels ---------------------------------------------------------------------------------- */
 
-/* The leader takes scripts in their order, so only the first can have been running. */
+/* Counts the loss of a busy leader against the first script of the queue. The leader runs
+ * scripts in order, so only that script can have been running. */
 static void count_loss(struct node *node, struct forward_queue *queue)
 {
     struct node_forwarded *first = forward_queue_at(queue, queue->first);
@@ -86,8 +87,8 @@ static void count_loss(struct node *node, struct forward_queue *queue)
         first->losses++;
 }
 
-/* Ends the stream at this end. `taken`: the leader may have taken the requests below this number.
- * Questions have no outcome, and are asked again. */
+/* Closes the queue's channel at this end. The leader may have taken the requests below `taken`,
+ * so those are in doubt. ReadIndex requests have no effect, and are sent again. */
 static void close_channel(struct node *node, struct forward_queue *queue, uint64_t taken)
 {
     if (queue == &node->forward.queues[QUEUE_SCRIPTS] && queue->first < taken)
@@ -105,7 +106,8 @@ static void close_channel(struct node *node, struct forward_queue *queue, uint64
     node_settle_queue(node, queue);
 }
 
-/* Requests that were sent completely may have been taken. */
+/* Closes a channel without the leader's report: every request that was sent completely is in
+ * doubt. */
 static void lose_channel(struct node *node, struct forward_queue *queue)
 {
     if (queue->is_open)
@@ -123,9 +125,9 @@ void node_forward_lost(struct node *node, uint32_t peer)
     }
 }
 
-/* Ends a stream that the leader has closed. It has answered the requests that it took, except those
- * for whose answers it had no room, or whose outcome it does not know. The other requests were not
- * touched. */
+/* Handles a channel that the leader has closed after `taken` requests. The leader has replied to
+ * those, unless the link had no space or the outcome is unknown. It has not touched the later
+ * requests. */
 static void end_channel(struct node *node, struct forward_queue *queue, uint64_t taken)
 {
     uint64_t end = queue->base + taken < queue->last ? queue->base + taken : queue->last;
@@ -149,7 +151,8 @@ static void open_channel(struct node *node, struct forward_queue *queue)
     queue->until = 0;
 }
 
-/* If this node is the leader, it may end the stream during this loop. */
+/* Sends as many queued bytes as the link takes. If this node is the leader, the channel may
+ * close during the loop. */
 static void send_some(struct node *node, struct forward_queue *queue)
 {
     while (queue->is_open && queue->sent < queue->requests.size) {
@@ -174,8 +177,9 @@ static void send_some(struct node *node, struct forward_queue *queue)
     }
 }
 
-/* Whether to give up the stream to a former leader. A leader that steps down reports at once which
- * requests it has taken. One that hangs or is cut off does not, but soon the log tells as much. */
+/* Whether to abandon the channel to a former leader. A leader that steps down reports at once
+ * which requests it has taken. A leader that hangs or is cut off does not, but the log soon
+ * shows the same. */
 static bool has_left(const struct node *node, struct forward_queue *queue)
 {
     uint64_t patience_ns = node->config->heartbeat_ms * NODE_NS_PER_MS;
@@ -190,8 +194,8 @@ static bool has_left(const struct node *node, struct forward_queue *queue)
            node->now_ns - queue->left_ns >= patience_ns;
 }
 
-/* Ends the stream at the leader's end. If it still leads in the same term, it names the entry after
- * which it takes nothing from the stream. */
+/* Asks the leader to close the channel. If the leader is still in the same term, it reports the
+ * log index after which no request of the channel can appear. */
 static void end_there(struct node *node, struct forward_queue *queue)
 {
     const struct peer_channel end = {
@@ -210,7 +214,8 @@ static void leave_channel(struct node *node, struct forward_queue *queue)
     end_there(node, queue);
 }
 
-/* The same leader leads on: only the link to it was lost. */
+/* Whether the channel's leader is reachable again in the same term, so that only the link was
+ * lost. */
 static bool is_back(const struct node *node, const struct forward_queue *queue)
 {
     return node->raft.leader == queue->leader && node->raft.term == queue->term &&
@@ -224,7 +229,7 @@ static void settle(struct node *node, struct forward_queue *queue)
     node_settle_queue(node, queue);
 }
 
-/* -- Answers ----------------------------------------------------------------------------------- */
+/* -- Replies ----------------------------------------------------------------------------------- */
 
 static void pass_element(const struct node_forwarded *asked,
                          const struct forward_codec_element *piece)
@@ -238,8 +243,8 @@ static void pass_element(const struct node_forwarded *asked,
                         piece->kind == FORWARD_CODEC_REPLY ? &piece->reply : NULL);
 }
 
-/* Handles the answer to a question: two numbers, or an error. If the leadership was lost, the
- * question is asked again. */
+/* Handles the reply to a ReadIndex request: the index and the log clock, or an error. If the
+ * leader has stepped down, the request is sent again. */
 static void take_read_index(struct node *node, const struct forward_codec_element *pieces,
                             int count)
 {
@@ -255,8 +260,8 @@ static void take_read_index(struct node *node, const struct forward_codec_elemen
         node_on_read_index_lost(node);
 }
 
-/* Passes on a complete answer: the first `lane->heard` bytes. Incomplete answers are not passed on,
- * since the rest might never arrive. */
+/* Passes a complete reply, the first `partial_bytes` of `replies`, to its client. An incomplete
+ * reply is never passed on, since its rest might not arrive. */
 static void pass_reply(struct node *node, struct forward_queue *queue)
 {
     const struct node_forwarded asked = pop(node, queue);
@@ -268,7 +273,7 @@ static void pass_reply(struct node *node, struct forward_queue *queue)
         struct forward_codec_element *piece = &pieces[count < 3 ? count : 2];
         (void)forward_codec_decode_element(buffer_front(&queue->replies) + at,
                                            queue->partial_bytes - at, piece,
-                                           &needed); /* take_replies() has checked it */
+                                           &needed); /* take_replies() has validated the bytes */
         count++;
         if (asked.client != NULL)
             pass_element(&asked, piece);
@@ -280,7 +285,8 @@ static void pass_reply(struct node *node, struct forward_queue *queue)
     queue->partial_bytes = 0;
 }
 
-/* Returns false if the bytes are not valid answers. */
+/* Decodes the received bytes, and passes on each complete reply. Returns false if the bytes are
+ * malformed. */
 static bool take_replies(struct node *node, struct forward_queue *queue)
 {
     struct forward_codec_element piece;
@@ -314,18 +320,19 @@ void node_forward_answers(struct node *node, uint32_t from, const struct peer_ch
            (queue->number != channel->number || queue->leader != from))
         queue++;
     if (queue == node->forward.queues + QUEUE_COUNT)
-        return; /* late */
+        return; /* a late frame of an old channel */
     const bool names_last_entry = channel->size == 0 && channel->position != 0;
     if (names_last_entry && !queue->is_open && queue->is_asked)
         queue->until = channel->position;
     if (names_last_entry || !queue->is_open)
-        return; /* unasked, a leader of 0.2.0 may name it for this node's previous process */
+        /* a leader of 0.2.0 may send an index that this node's previous process asked for */
+        return;
     if (channel->size == 0) {
         end_channel(node, queue, channel->taken);
         return;
     }
     if (channel->position != queue->replied)
-        return; /* a repeated frame */
+        return; /* a duplicate frame */
     queue->replied += channel->size;
     buffer_must_add(&queue->replies, channel->bytes, channel->size);
     if (!take_replies(node, queue)) {
@@ -342,8 +349,8 @@ static uint64_t patience_ns(const struct node *node)
     return (uint64_t)FORWARD_ELECTIONS * node->raft.election_ms_max * NODE_NS_PER_MS;
 }
 
-/* Whether requests have waited too long for a leader. A node that was removed will never find
- * one. */
+/* Whether requests have waited too long for a leader. A node that was removed from the cluster
+ * will never find one. */
 static bool has_waited_long(const struct node *node)
 {
     const struct node_forward *forward = &node->forward;
@@ -422,8 +429,8 @@ void node_forward_again(struct node *node, const struct node_forwarded *forwarde
     forward_queue_at(queue, queue->last - 1)->losses = forwarded->losses;
 }
 
-/* The question has the term in which its reads arrived, so it also confirms the leader
- * (leader_on_peer_reads() in raft/reads.c). */
+/* The ReadIndex request carries the term in which its reads arrived, so it also counts as this
+ * node's confirmation of the leader (leader_on_peer_reads() in raft/reads.c). */
 void node_forward_read_index(struct node *node)
 {
     const struct request request = { .type = REQUEST_INDEX, .term = node->raft.term };
@@ -442,11 +449,11 @@ static void watch_leader(struct node *node)
     clients_set_leaderless(node->clients, node_lacks_leader(node));
 }
 
-/* When the lane may open its next stream; 0: it depends on another event. */
+/* When the queue may open its next channel; 0: not before some other event. */
 static uint64_t opens_ns(const struct node *node, const struct forward_queue *queue)
 {
-    /* A stream must be used as soon as it has a number. Otherwise a later number of another lane
-     * could arrive first, and this stream would be taken for an old one. */
+    /* A channel must send as soon as it has its number. Otherwise another queue's higher number
+     * could arrive first, and the leader would reject this channel as old. */
     if (!node_takes_channels(node, node->raft.leader) ||
         node_channel_room(node, node->raft.leader) == 0)
         return 0;
@@ -461,7 +468,8 @@ static bool may_open(const struct node *node, const struct forward_queue *queue)
     return at_ns != 0 && node->now_ns >= at_ns;
 }
 
-/* The first requests have not taken effect. */
+/* Refuses the scripts at the front of the queue that have outlived FORWARD_LOSSES_MAX leaders.
+ * They have not taken effect. */
 static void refuse_after_losses(struct node *node, struct forward_queue *queue)
 {
     static const struct reply refusal = {

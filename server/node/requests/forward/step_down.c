@@ -8,12 +8,13 @@
 #include "server/node/effects.h"
 #include "server/node/state.h"
 
-/* -- What waits in pending.c ------------------------------------------------------------------- */
+/* -- Requests from pending.c ------------------------------------------------------------------- */
 
-/* An operation, and its bytes: the encoded request. The answer of a script follows it. */
+/* A pending request taken from the former leader's lists, and the range of its encoded bytes.
+ * For a script, the reply follows the request. */
 struct taken {
     struct pending_request pending;
-    struct raft_pos pos; /* of its entry; all zero: it was not proposed */
+    struct raft_pos pos; /* term and index of the request's entry; all zero: it was not proposed */
     uint32_t position;
     size_t offset, size;
 };
@@ -24,7 +25,7 @@ struct collected {
     struct buffer bytes;
 };
 
-/* The commands of an entry, from which the requests of its writes are restored. */
+/* A cursor over the records of an entry, from which the requests of its writes are rebuilt. */
 struct records {
     struct raft_pos pos;
     uint32_t taken;
@@ -55,9 +56,10 @@ static void put(struct node *node, struct collected *collected, const struct req
     buffer_added(&collected->bytes, made.size);
 }
 
-/* A client that looks for the leader by itself is told at once that a read is refused, unless the read
- * follows a pending write: in the same batch, or in one before it. So do all later reads of its
- * connection, and none is refused before an earlier one is answered. */
+/* Whether a pending request moves to a step-down queue. A client that finds the leader by itself
+ * has its read refused at once instead, unless the read follows a pending write, in the same
+ * batch or an earlier one. All later reads of that connection then follow the write too, so no
+ * refusal overtakes an earlier reply. */
 static bool is_kept(const struct node *node, const struct pending_request *pending,
                     const struct records *records)
 {
@@ -67,7 +69,7 @@ static bool is_kept(const struct node *node, const struct pending_request *pendi
             pending->after >= node->pending.batch_first || records->bytes != NULL);
 }
 
-/* Adds the bytes of the request. */
+/* Appends the encoded request to the collected bytes. */
 static void copy(struct node *node, struct collected *collected, const struct pending_list *list,
                  const struct pending_request *pending, struct request *request)
 {
@@ -82,8 +84,9 @@ static void copy(struct node *node, struct collected *collected, const struct pe
     }
 }
 
-/* SUBSCRIBE: the next leader cannot tell what this node has applied, so it only names an index. The
- * connection has no other request (session_ask_about()). Returns false if too many reads wait. */
+/* Restarts a read that only this node can serve, as for SUBSCRIBE, as a follower read: the next
+ * leader cannot know what this node has applied, so it only supplies a ReadIndex. The connection
+ * has no other request (session_ask_about()). Returns false if too many reads are pending. */
 static bool ask_again(struct node *node, const struct pending_list *list,
                       const struct pending_request *pending)
 {
@@ -95,7 +98,8 @@ static bool ask_again(struct node *node, const struct pending_list *list,
     return node_read_here(node, pending->client, &request) == CLIENT_PENDING;
 }
 
-/* Takes the requests of our own clients. The other operations stay in the list. */
+/* Collects the pending requests of this node's own clients from a list. All other requests stay
+ * in the list. */
 static void take(struct node *node, struct collected *collected, struct pending_list *list,
                  struct records *records)
 {
@@ -146,7 +150,7 @@ static bool take_batch(struct node *node, struct collected *collected, struct no
     return true;
 }
 
-/* What has not been proposed: the turn's batch, with the part of the scripts, and reads. */
+/* Collects the requests that were not proposed: the turn's batch, its scripts, and reads. */
 static void take_rest(struct node *node, struct collected *collected)
 {
     struct node_pending *state = &node->pending;
@@ -168,7 +172,7 @@ static void take_rest(struct node *node, struct collected *collected)
         take(node, collected, &state->rounds[i].requests, &none);
 }
 
-/* -- The lanes --------------------------------------------------------------------------------- */
+/* -- The queues -------------------------------------------------------------------------------- */
 
 static int by_sequence(const void *left, const void *right)
 {

@@ -1,16 +1,17 @@
-/* The requests of this node's own clients that it had taken as the leader, when it is deposed.
+/* The pending requests of a leader's own clients when the leader steps down.
  *
- * They are treated like forwarded requests whose leader was lost (in_doubt.h): the log tells which
- * have taken effect, and the others go to the next leader. They have no identity in the log, since
- * this node knows the entry of each write. A write that was not proposed never takes effect.
+ * These requests are treated like forwarded requests whose leader was lost (in_doubt.h): the log
+ * shows which have taken effect, and the others go to the next leader. They need no identity in
+ * the log, since this node knows the entry of each write. A write that was not proposed never
+ * takes effect.
  *
- * So they move to lanes of their own, in the order in which they came: requests, and scripts, whose
- * commands are first in each entry. When their outcomes are known, those that were not carried out
- * move on to the lanes of forwarded requests.
+ * The requests move to queues of their own, in arrival order: one for ordinary requests, and one
+ * for scripts, whose records are first in each entry. Once the outcomes are known, the requests
+ * that were not executed move on to the forward queues.
  *
- * Clients of the text protocol that this node serves only as the leader have a lane too. They are told
- * what has taken effect, and refused what never will. This node may be cut off, and they look for the
- * next leader by themselves: so they do not wait for long. */
+ * A third queue has the clients of the text protocol that only a leader serves. They get the
+ * replies of writes that have taken effect, and refusals for the rest. This node may be cut off,
+ * and those clients find the next leader by themselves, so they wait only briefly. */
 #pragma once
 
 #include <stdint.h>
@@ -21,23 +22,24 @@ struct node;
 
 enum { DEPOSED_SCRIPTS, DEPOSED_REQUESTS, DEPOSED_TEXT, DEPOSED_COUNT };
 
-/* The text protocol: so many election time-outs until the outcome is unknown. A link that was cut needs
- * some time too. */
+/* A write of the text protocol stays in doubt for this many election timeouts; then its outcome
+ * is unknown. That also leaves time for a cut link to reconnect. */
 #define DEPOSED_ELECTIONS 2
-/* Copied requests of writes. Those beyond it, and those of the text protocol, are not copied: they are
- * refused if they never take effect. So are the other requests of their connections, whose answers would
- * come out of order. */
+/* The limit on the writes that are copied to be sent again. Writes beyond it, and those of the
+ * text protocol, are refused if they never take effect. So are the other requests of their
+ * connections, whose replies would otherwise be out of order. */
 #define DEPOSED_BYTES_MAX (4u << 20)
 
 struct node_deposed {
-    struct forward_queue queues[DEPOSED_COUNT]; /* no stream is ever open */
+    struct forward_queue queues[DEPOSED_COUNT]; /* these queues never open a channel */
 };
 
-/* Call it when this node is no longer the leader, before its log changes. */
+/* Moves the pending requests to the step-down queues. Call it when this node stops being the
+ * leader, before its log changes. */
 void node_depose(struct node *node);
-/* Call it once a turn. */
+/* Replies to the requests whose outcome is known, or forwards them. Call it once a turn. */
 void node_deposed_turn(struct node *node);
-uint64_t node_deposed_deadline_ns(const struct node *node); /* 0: none */
-/* Answers all of them, because this node is stopping. */
+uint64_t node_deposed_deadline_ns(const struct node *node); /* when a doubt ends; 0: none is open */
+/* Ends the doubt about all requests in the step-down queues, because this node is stopping. */
 void node_deposed_stop(struct node *node);
 void node_deposed_release(struct node *node);

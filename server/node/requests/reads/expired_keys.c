@@ -2,8 +2,9 @@
 
 #include "server/node/state.h"
 
-/* A bit in client_holder(): a read of the connection waits here. dispatch.c does not know this
- * holder, so it takes no more requests until all are answered. */
+/* A bit in client_holder(): a read of the connection is deferred here. The bit makes the holder
+ * differ from all that dispatch.c knows, so the connection's later requests wait until the
+ * deferred reads have their replies. */
 #define DEFERRED 0x80u
 
 static bool is_deferred(const struct client *client)
@@ -28,10 +29,10 @@ bool node_may_hit_expired_key(const struct node *node, const struct pending_list
             stats.next_expiry_ms <= log_clock_ms(&node->clock, node->now_ns));
 }
 
-/* The clock by which keys have expired for this read. On a leader, it is the clock when the read
- * arrived: the log may have a later write of the same connection, the read must be answered before
- * that is applied, and the entry of the write has no earlier clock than this. On a follower there
- * are no such writes, and the clock from the leader is newer than the read. */
+/* The log clock that decides which keys have expired for this read. A leader uses the clock at
+ * the read's arrival: the log may have a later write of the same connection, the read must be
+ * served before that write is applied, and the write's entry has no earlier clock than this. A
+ * follower has no such writes, and its clock from the leader is newer than the read. */
 static uint64_t clock_of(const struct node *node, const struct pending_list *expiring,
                          const struct pending_request *pending)
 {
@@ -51,7 +52,8 @@ static bool hits_expired_key(const struct node *node, const struct pending_list 
     return kv_op_hits_expired_key(node->kv, &op, clock_of(node, expiring, pending));
 }
 
-/* Whether no entry will come soon that lets the key expire. */
+/* Whether it is futile to defer a read, because no entry that expires its key will be applied
+ * soon. */
 static bool is_in_vain(const struct node *node, const struct pending_request *pending)
 {
     if (node->raft.role == RAFT_LEADER)

@@ -1,10 +1,11 @@
 /* Reads of keys that have expired by the clock, but not yet in the store. A key expires when an
- * entry with a later clock is applied; the leader makes one in time (node_expire()). Until then
- * every node still has the key. So a read of the key waits for that entry, and later requests of
- * its connection wait too. If no entry commits, because the disks of a majority are full or hang,
- * the read is refused: otherwise it could return the old value for as long as that lasts.
+ * entry with a later log clock is applied, and the leader appends such an entry in time
+ * (node_expire()). Until then every node still has the key. So a read of the key is deferred
+ * until that entry, and later requests of its connection wait too. If no entry commits, because
+ * the disks of a majority are full or hang, the read is refused: otherwise it could return the
+ * old value for as long as that lasts.
  *
- * This applies to keys that a request names. Counts and scans show the content of the store. */
+ * This applies only to keys that a request names. Counts and scans show what the store holds. */
 #pragma once
 
 #include <stdbool.h>
@@ -13,15 +14,15 @@
 
 struct node;
 
-/* Whether any of the reads that are about to be answered may have to wait. If so, pass each of them
- * to node_serve_or_defer_read(). `ended`: the reads that already wait, for this leader's log (pending.h) or
- * this node's store (read_index.h). */
+/* Whether a read that is about to be served may have to be deferred. If so, pass each read to
+ * node_serve_or_defer_read(). `expiring` lists the reads that are already deferred: the leader's
+ * (pending.h) or the follower's (read_index.h). */
 bool node_may_hit_expired_key(const struct node *node, const struct pending_list *expiring);
-/* Answers or refuses the read `op` of `list`, or moves it to `ended` to wait. */
+/* Serves or refuses a read of `list`, or defers it by moving it to `expiring`. */
 void node_serve_or_defer_read(struct node *node, struct pending_list *expiring,
                               const struct pending_list *list,
                               const struct pending_request *pending);
-/* Call it when the store has the clock of a new entry. */
+/* Retries the deferred reads. Call it when the store has taken the clock of a new entry. */
 void node_retry_expired_reads(struct node *node);
-/* Call it once a turn. Refuses reads for which no entry will come soon. */
+/* Refuses deferred reads whose keys no entry will expire soon. Call it once a turn. */
 void node_watch_expired_reads(struct node *node);

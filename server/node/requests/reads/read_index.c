@@ -4,7 +4,7 @@
 
 #include "server/node/state.h"
 
-/* Reads wait this many election time-outs for this node to catch up. */
+/* Follower reads wait this many election timeouts for the local store to catch up. */
 #define READS_ELECTIONS 6
 
 static struct node_read_index *at(struct node_reads *reads, uint64_t number)
@@ -110,8 +110,8 @@ static void finish_probe(struct node *node, const char *why)
     snprintf(probes->why, sizeof probes->why, "%s", why == NULL ? "" : why);
 }
 
-/* Answers in the order of the questions, also if some are refused, since a connection may have
- * reads in several. */
+/* Reads are served in the order of their ReadIndex requests, even if some are refused, since one
+ * connection may have reads in several requests. */
 void node_serve_follower_reads(struct node *node)
 {
     struct node_reads *reads = &node->reads;

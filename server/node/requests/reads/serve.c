@@ -15,8 +15,8 @@ void node_reply_read_index(const struct node *node, struct client *client, uint6
                       &(struct kv_reply){ .type = KV_REPLY_NUMBER, .number = (int64_t)numbers[i] });
 }
 
-/* `key`: the place of the call's first key in the store, if known. Returns false if the client waits
- * from now on. */
+/* Executes a read op. `key` has the slot and hash of its first key, if they are known. Returns
+ * false if the client has blocked instead. */
 static bool serve_op(struct node *node, const struct pending_list *list,
                      const struct pending_request *pending, const struct kv_key *key)
 {
@@ -81,7 +81,7 @@ static void look_ahead(const struct node *node, const struct pending_list *list,
     kv_prefetch(node->kv, keys, count);
 }
 
-/* Operations that were moved to another list have no client here. */
+/* A request that has moved to another list has no client in this list, and is skipped. */
 void node_serve_reads(struct node *node, struct pending_list *list, struct pending_list *expiring)
 {
     const bool may_wait = list->count > 0 && node_may_hit_expired_key(node, expiring);
@@ -102,13 +102,14 @@ void node_serve_reads(struct node *node, struct pending_list *list, struct pendi
 
 /* -- Read rounds ------------------------------------------------------------------------------- */
 
-/* A ticket is the number of the round that collects reads, plus 1. */
+/* A ticket is the number of the read round that is collecting reads, plus 1. */
 uint64_t node_confirm_leader(struct node *node)
 {
     return node->pending.ticket_last = node->pending.round_last + 1;
 }
 
-/* Whether a ticket has no open round: it is new, or node_fail_pending() has dropped its round. */
+/* Whether a ticket of node_confirm_leader() still needs a read round: the ticket is new, or
+ * node_fail_pending() has dropped its round. */
 static bool has_lone_ticket(const struct node *node)
 {
     const struct node_pending *state = &node->pending;
@@ -130,18 +131,19 @@ void node_open_round(struct node *node)
     if (node->phase == NODE_FAILED)
         return;
     assert(node->effects.refusal ==
-           RAFT_ACCEPTED); /* otherwise the waiting clients were answered */
-    node->counters.read_rounds += node->effects.round != newest; /* none with a lease */
+           RAFT_ACCEPTED); /* a node that had stepped down would have failed these reads */
+    node->counters.read_rounds += node->effects.round != newest; /* a lease needs no new round */
     collecting->round = node->effects.round;
     collecting->needed = 0;
     state->round_last++;
     assert(node_collecting_round(state)->requests.capacity == 0);
     node_collecting_round(state)->requests = pending_spares_take(&state->spares);
-    if (node->effects.released_count > 0) /* released at once: the only voter, or a lease */
+    /* confirmed at once: this is the only voter, or it has a lease */
+    if (node->effects.released_count > 0)
         node_release_reads(node, &node->effects.released[node->effects.released_count - 1]);
 }
 
-/* Reads of released rounds whose index the store has applied. */
+/* Rounds are served in order, so the loop stops at the first one that is not ready. */
 void node_serve_rounds(struct node *node)
 {
     struct node_pending *state = &node->pending;
@@ -157,7 +159,8 @@ void node_serve_rounds(struct node *node)
     }
 }
 
-/* Moves reads to a later batch if their connection has a write there. */
+/* Moves a released read behind its connection's last write, if that write's batch comes after
+ * the index `needed`. */
 static void move_after_writes(struct node *node, struct pending_list *list, uint64_t needed)
 {
     struct node_pending *state = &node->pending;

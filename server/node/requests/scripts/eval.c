@@ -15,15 +15,15 @@
 #include "server/node/state.h"
 #include "server/script/answer.h"
 
-/* No further script begins in a turn after this much time, or this many bytes of answers. */
+/* No further script begins in a turn after this much time, or this many bytes of replies. */
 #define TURN_NS 5000000u
 #define TURN_REPLY_BYTES (1u << 20)
-/* A program that takes longer is a long script. */
+/* A script run that takes longer than this is restarted as a long script. */
 #define FIRST_TRY_NS 10000000u
 
-/* -- Programs ---------------------------------------------------------------------------------- */
+/* -- Script runs------------------------------------------------------------------------------- */
 
-/* Runs the script in a call, with the call's keys and arguments. */
+/* Runs the Lua source in an EVAL op, with the op's keys and arguments. */
 static void run_script(struct node *node, const struct kv_op *op, struct buffer *reply)
 {
     struct script_budget *budget = &node->scripts.run.budget;
@@ -57,7 +57,7 @@ static bool is_script(const struct kv_op *op)
            op->numbers[0] < op->count;
 }
 
-/* Runs one script or call of a program. An unknown one comes from a newer node. */
+/* Runs one script or one plain op of a script run. An unknown op comes from a newer node. */
 static void run_one(struct node *node, const struct kv_op *op, struct buffer *reply)
 {
     node->scripts.run.database = op->database;
@@ -81,7 +81,8 @@ static bool has_changed(struct node *node, const struct kv_argument *key,
            load_u64(version->bytes) != kv_overlay_version(node->scripts.overlay, database, key);
 }
 
-/* EXEC. The arguments are keys with their versions, then scripts and calls. */
+/* Runs an EXEC. The op's arguments are the watched keys with their versions, then scripts and
+ * plain ops. */
 static void run_multi(struct node *node, const struct kv_op *op, struct buffer *reply)
 {
     struct script_budget *budget = &node->scripts.run.budget;
@@ -199,8 +200,9 @@ void node_begin_script_run(struct node *node, const struct client *client,
     };
 }
 
-/* Prepares to run a script. Returns false if it must wait for a later turn. The turn in which a long
- * script has ended is for what that has held up, or the next one could hold it up again. */
+/* Prepares to run a script. Returns false if the script must wait for a later turn. No script
+ * runs in the turn in which a long script has ended: the requests that were held up go first, or
+ * the next script could hold them up again. */
 static bool begin(struct node *node)
 {
     struct node_scripts *scripts = &node->scripts;
@@ -244,9 +246,9 @@ bool node_read_by_script(struct node *node, const struct client *client,
     return has_read;
 }
 
-/* Whether the program may have treated keys as expired that are still alive by the store's clock.
- * Then it needs an entry even if it writes nothing, to move the log clock. Otherwise other clients
- * could still see keys after the program has answered that they have expired. */
+/* Whether the run may have treated keys as expired that are still alive by the store's clock.
+ * Then the run needs a log entry even if it writes nothing, to advance the log clock. Otherwise
+ * other clients could still see keys that the script has reported as expired. */
 static bool has_seen_ahead(const struct node *node)
 {
     struct kv_stats stats;
@@ -255,8 +257,8 @@ static bool has_seen_ahead(const struct node *node)
     return stats.next_expiry_ms != 0 && stats.next_expiry_ms <= node->scripts.clock_ms;
 }
 
-/* Another node's client must get its answer even if this leader is lost, so the answer is logged with
- * the writes (in_doubt.h). */
+/* Another node's client must get its reply even if this leader is lost, so the reply is logged
+ * with the script's writes (in_doubt.h). */
 static void log_reply(struct node *node, const struct client *client, const struct buffer *reply)
 {
     if (client_is_stream(client) && reply->size <= SCRIPT_LOGGED_BYTES_MAX &&
@@ -264,7 +266,7 @@ static void log_reply(struct node *node, const struct client *client, const stru
         node_log_literal(node, buffer_front(reply), reply->size);
 }
 
-/* Makes one command of the program's writes, which it borrows. */
+/* Makes one MULTI record of the run's writes. The record borrows their bytes. */
 static void make_record(struct node *node, struct kv_record *record)
 {
     struct node_scripts *scripts = &node->scripts;
@@ -278,9 +280,9 @@ static void make_record(struct node *node, struct kv_record *record)
     *record = kv_record_of(&scripts->scratch.op);
 }
 
-/* Makes the command of a program that has written nothing and has seen ahead. It moves the log clock,
- * and lacks the request's identity, which would say that it has written (in_doubt.h). Returns false
- * if the disks have no room for it. */
+/* Makes the record of a run that has written nothing but may have seen keys expire. The record
+ * only advances the log clock. It lacks the request's identity, which would mean that the script
+ * has written (in_doubt.h). Returns false if the disks have no space for it. */
 static bool make_clock_record(struct node *node, struct kv_record *record)
 {
     node_log_literal(node, (const uint8_t *)"", 0);
@@ -306,9 +308,9 @@ bool node_make_script_record(struct node *node, const struct client *client,
     return true;
 }
 
-/* Adds the operation with the answer. In front of it is the request, with its size first
- * (server/client/forward_codec.h): if this leader is deposed, the next one gets it (step_down.h). The node that
- * forwards a request has that itself. */
+/* Appends a script's pending request to `list`, with its reply. The encoded request comes before
+ * the reply, size first (server/client/forward_codec.h), so that it can go to the next leader if
+ * this one steps down (step_down.h). A forwarded request is left out, since its sender keeps it. */
 static void push(struct node *node, struct pending_list *list, struct pending_request *pending,
                  const struct request *request, const struct buffer *reply)
 {
@@ -324,7 +326,8 @@ static void push(struct node *node, struct pending_list *list, struct pending_re
     steps_copy(&node->steps, bytes + front, buffer_front(reply), reply->size);
 }
 
-/* The calls may have hundreds of megabytes, so they are copied first, in pieces. */
+/* Appends the run's record to the scripts' part of the batch. The record may have hundreds of
+ * megabytes, so it is copied in parts. */
 static void add_record(struct node *node, const struct kv_record *record)
 {
     struct buffer *commands = &node->scripts.commands;
@@ -354,8 +357,8 @@ void node_keep_script_reply(struct node *node, const struct pending_request *pen
         add_record(node, record);
 }
 
-/* Lets the script wait until it can run. It is refused if nothing commits, or if a full disk keeps
- * the feature level down, since that may last for any time. */
+/* Holds a script at its connection until it can run. The script is refused if commits are
+ * stalled, or if a full disk keeps the feature level down, since either may last for any time. */
 static enum client_verdict hold(struct node *node, struct client *client,
                                 const struct request *request)
 {

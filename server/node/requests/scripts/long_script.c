@@ -13,7 +13,7 @@
 
 static const char too_long[] = "ERR the script has taken too long: the limit is ScriptMs";
 static const char killed[] = "ERR Script killed by user with SCRIPT KILL: it has had no effect";
-static const char interrupted[] = "ERR the script was interrupted"; /* no client is told this */
+static const char interrupted[] = "ERR the script was interrupted"; /* never sent to a client */
 
 bool node_has_long_script(const struct node *node)
 {
@@ -90,7 +90,8 @@ static void begin(struct node *node)
     run->budget.pause = pause_run;
 }
 
-/* The draft is not kept for the next script, since its tables may have grown large. */
+/* Frees the stack and the overlay of a long script. The overlay is not reused, since its tables
+ * may have grown large. */
 static void end_run(struct node *node)
 {
     struct node_long_script *script = &node->long_script;
@@ -104,7 +105,7 @@ static void end_run(struct node *node)
     node->scripts.overlay = NULL;
 }
 
-/* Lets the program see that it has reached a limit, and return. */
+/* Aborts the paused script: resumes it with a limit reached, so that it returns at once. */
 static void unwind(struct node *node, const char *limit)
 {
     node->scripts.run.budget.reached = limit;
@@ -121,7 +122,8 @@ void node_interrupt_script(struct node *node)
     end_run(node);
 }
 
-/* The script has been answered, or waits for its answer elsewhere. */
+/* Forgets the long script, whose request has its reply or is pending in another list, and
+ * retries the held requests. */
 static void forget(struct node *node)
 {
     pending_list_clear(&node->long_script.requests);
@@ -142,7 +144,8 @@ static void reply_with_error(struct node *node, const char *text)
     forget(node);
 }
 
-/* Ends a program that has returned. */
+/* Finishes a long script that has returned: proposes its writes, or replies with the limit that
+ * it has reached. */
 static void finish(struct node *node)
 {
     struct node_long_script *script = &node->long_script;
@@ -152,7 +155,7 @@ static void finish(struct node *node)
     struct kv_record record;
 
     if (limit == NULL && run->count > 0 && !node_script_run_has_room(node))
-        limit = node_script_out_of_room; /* it has filled since the last write */
+        limit = node_script_out_of_room; /* space has run out since the script's last write */
     if (script->is_busy)
         logger_write(&node->logger, LOGGER_INFO, "long script ended",
                      "ms=%" PRIu64 " writes=%" PRIu32,
@@ -170,10 +173,12 @@ static void finish(struct node *node)
         node_refuse_read(node, pending, node_script_cannot_expire);
     end_run(node);
     forget(node);
-    node_propose_batch(node); /* no later write may get the script's clock */
+    /* propose now, so that no later write gets the script's old log clock */
+    node_propose_batch(node);
 }
 
-/* Another node's client is not answered: its stream ends, and it goes to the next leader. */
+/* Refuses the long script because this node is stopping. A forwarded script gets no reply: its
+ * channel ends, and its sender retries with the next leader. */
 static void give_up(struct node *node)
 {
     struct pending_request *pending = &node->long_script.requests.items[0];
@@ -188,7 +193,8 @@ static void give_up(struct node *node)
 
 /* -- The turn ---------------------------------------------------------------------------------- */
 
-/* Whether all earlier requests of its connection are answered, so that it can be at any time. */
+/* Whether the long script is its connection's only pending request, so that it can get its reply
+ * at any time. */
 static bool is_next(const struct node *node)
 {
     return node_has_long_script(node) &&
@@ -285,7 +291,8 @@ bool node_is_held_by_script(const struct request *request)
     }
 }
 
-/* A client that gets no reply would not know that its write is lost. */
+/* A write without a reply is held even after LONG_SCRIPT_BUSY_MS, since its client would not
+ * learn of a refusal. */
 enum client_verdict node_hold_for_script(struct node *node, struct client *client,
                                          const struct request *request)
 {

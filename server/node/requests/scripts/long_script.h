@@ -1,20 +1,22 @@
-/* Long scripts. A program that is not done after a few milliseconds (eval.h) is dropped, which
- * costs nothing but that time, since its writes were a draft. It is begun again alone, with a stack
- * and an interpreter of its own, and gets a slice of each turn. So the node goes on answering reads,
- * other nodes and operators.
+/* Long scripts. A script run that is not done after a few milliseconds (eval.h) is discarded.
+ * That costs only the time, since its writes went to an overlay. The script is restarted alone,
+ * with its own stack and interpreter, and gets a time slice of each turn. So the node goes on
+ * serving reads, other nodes and operators. A long script has two phases:
  *
- *     waits   writes and scripts stay at their connections, and no wait is served (leader_queue.h), until
- *             the log is applied
- *     runs    nothing is proposed, so the store stands still. Keys do not expire: reads of those
- *             whose time is up wait (expired_keys.h). After LONG_SCRIPT_BUSY_MS, writes get BUSY
+ *   - It waits until the log is applied. Writes and scripts are held at their connections, and
+ *     no blocked client is woken (leader_queue.h).
+ *   - It runs. Nothing is proposed, so the store does not change. Keys do not expire, and reads
+ *     of keys whose time is up are deferred (expired_keys.h). After LONG_SCRIPT_BUSY_MS, writes
+ *     get BUSY.
  *
- * Then its writes are proposed as an entry with the log clock of its beginning. SCRIPT KILL, ScriptMs
- * and other limits end it without any effect. That answer needs no read round: if it waited for one
- * and the leader were lost, the next one would run the script again.
+ * Then the script's writes are proposed as an entry with the log clock of its start. SCRIPT
+ * KILL, ScriptMs and other limits end the script without any effect. That error needs no read
+ * round: if it waited for one and the leader were lost, the next leader would run the script
+ * again.
  *
- * A node that stops leading, or tries to, ends the run first. The script waits again, and is passed
- * on like any request that was not proposed (step_down.h). A client that leaves changes nothing:
- * otherwise one with a short time-out would never get its backlog done. */
+ * A leader that steps down, or begins a transfer, aborts the run first. The script is then
+ * passed on like any request that was not proposed (step_down.h). A disconnect does not abort
+ * the script: otherwise a client with a short timeout would never get its backlog done. */
 #pragma once
 
 #include "server/base/buffer.h"
@@ -27,38 +29,40 @@ struct node;
 #define LONG_SCRIPT_BUSY_MS 5000
 
 struct node_long_script {
-    struct pending_list requests; /* one, with the encoded request; none: there is no long script */
-    struct kv_record identity;    /* node_identify() */
-    uint64_t began_ns;            /* of its first run; 0: there was none */
-    bool is_busy;                 /* it has taken LONG_SCRIPT_BUSY_MS */
+    struct pending_list requests; /* the script's encoded request; empty: there is no long script */
+    struct kv_record identity;    /* the identity of a forwarded request: node_identify() */
+    uint64_t began_ns;            /* when the script first began to run; 0: not yet */
+    bool is_busy;                 /* the script has run for LONG_SCRIPT_BUSY_MS */
 
-    /* While it runs. */
-    struct os_stack *stack; /* NULL: it does not */
+    /* The state of a long script that is running. */
+    struct os_stack *stack; /* NULL: the script is not running */
     struct request request;
     struct buffer reply;
-    struct scripts *interpreter; /* freed in the turn after the end, when the answer has left */
+    /* freed in the turn after the script ends, when its reply has left */
+    struct scripts *interpreter;
 };
 
-/* Whether one waits or runs; whether one runs. */
+/* Whether a long script is waiting or running; and whether one is running. */
 bool node_has_long_script(const struct node *node);
 bool node_runs_long_script(const struct node *node);
 
-/* Takes a request whose program was not done in time. */
+/* Makes a request the long script, after its first run has taken too long. */
 enum client_verdict node_take_long_script(struct node *node, struct client *client,
                                           const struct request *request);
-/* Whether the request cannot be taken while there is a long script. The second lets it wait, or
- * refuses it. */
+/* node_is_held_by_script() says whether a request must wait while there is a long script.
+ * node_hold_for_script() holds such a request, or refuses it with BUSY. */
 bool node_is_held_by_script(const struct request *request);
 enum client_verdict node_hold_for_script(struct node *node, struct client *client,
                                          const struct request *request);
-/* SCRIPT KILL, at the leader. */
+/* Handles SCRIPT KILL on the leader. */
 enum client_verdict node_kill_script(struct node *node, struct client *client,
                                      const struct request *request);
 
-/* Call it once a turn, before clients are read. The second: whether the next turn must not block. */
+/* node_long_script_turn() runs a time slice; call it once a turn, before clients are read.
+ * node_long_script_is_due() says whether the next turn must start without sleeping. */
 void node_long_script_turn(struct node *node);
 bool node_long_script_is_due(const struct node *node);
-/* Ends the run, if there is one, so that the store may change. The script waits again. */
+/* Aborts a running long script, so that the store may change. The script goes back to waiting. */
 void node_interrupt_script(struct node *node);
-/* Call it while the store is still there. */
+/* Frees the long script. Call it before the store is freed. */
 void node_long_script_release(struct node *node);

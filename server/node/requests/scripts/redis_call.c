@@ -1,5 +1,5 @@
-/* The calls of scripts and transactions. redis.call() becomes a call to the store, which is carried
- * out on the draft. */
+/* The commands inside scripts and transactions. redis.call() becomes an op, which is executed on
+ * the overlay. */
 #include <assert.h>
 #include <inttypes.h>
 #include <stdio.h>
@@ -11,12 +11,12 @@
 #include "server/node/state.h"
 #include "server/script/answer.h"
 
-#define NOTES_MAX 10 /* lines of redis.log() in a turn */
+#define NOTES_MAX 10 /* the most lines that redis.log() writes in a turn */
 #define KEYS_A_PART 512u
-/* A draft may take as much memory as the store, and this much in any case. */
+/* An overlay may use as much memory as StoreBytes, and at least this much. */
 #define OVERLAY_BYTES_MIN (UINT64_C(1) << 30)
 
-/* Answers TIME: seconds and microseconds, as bulk strings. */
+/* Replies to TIME: seconds and microseconds, as bulk strings. */
 static void reply_time(struct node *node, struct buffer *reply)
 {
     const uint64_t us = os_wall_us(node->os);
@@ -39,8 +39,9 @@ uint64_t node_reply_room(const struct node *node, const struct buffer *reply)
     return reply->size < most ? most - reply->size : 0;
 }
 
-/* Returns the limit that the program would exceed with `size` more bytes of writes that have so many
- * arguments, or NULL. Older nodes read no more than they would write, and do not breathe. */
+/* Returns the limit that the run would exceed with another write of `size` bytes and so many
+ * `arguments`, or NULL. Older nodes accept no larger record than they would write, and send no
+ * heartbeats during long work. */
 static const char *why_too_much(const struct node *node, size_t size, uint32_t arguments,
                                 const struct kv_cost *cost)
 {
@@ -56,12 +57,13 @@ static const char *why_too_much(const struct node *node, size_t size, uint32_t a
                           kv_overlay_work(node->scripts.overlay) + cost->work - run->cost.work))
         return node_too_much_for_older;
     if (all > SCRIPT_SHARED_BYTES_MAX && !node_runs_long_script(node))
-        return script_too_slow; /* it needs an entry of its own */
+        return script_too_slow; /* restart it as a long script, which has its own entry */
     return all > KV_OP_SIZE_MAX ? "ERR one script writes at most 256 MiB" : NULL;
 }
 
-/* The sum of the bounds of many calls is far too high: each counts the pages that it may have to
- * copy. The draft knows better, except for what it does not hold. `more`: bytes that it lacks. */
+/* Lowers the estimated growth of the run's writes to what the overlay has measured. The sum of
+ * the estimates is far too high, since each op counts the pages that it may have to copy. `more`
+ * is growth that the overlay does not show. */
 static struct kv_cost lower_growth(const struct node *node, struct kv_cost cost, uint64_t more)
 {
     const uint64_t known =
@@ -71,8 +73,8 @@ static struct kv_cost lower_growth(const struct node *node, struct kv_cost cost,
     return cost;
 }
 
-/* What the next call will cost the store, but not the draft. COPY shares pages. And the draft frees at
- * once what it clears, but the store only after the entry. */
+/* The bytes that an op will cost the store but not the overlay. COPY shares pages in the
+ * overlay. FLUSHDB frees the overlay's memory at once, but the store's only after the entry. */
 static uint64_t unheld_by(const struct node *node, const struct kv_op *op,
                           const struct kv_cost *cost)
 {
@@ -91,15 +93,15 @@ struct kv_cost node_script_run_cost(const struct node *node)
 const char node_script_out_of_room[] =
     "OOM command not allowed: the store (StoreBytes), the log or the disk is full";
 
-/* Whether the log, the store or the disk has no room if the program writes a call of `size` more
- * bytes, which may grow the store by `grown`. `sum`: of all its writes. The draft's pages count in the
- * store already. */
+/* Whether the log, the store or the disk lacks space if the run adds a write of `size` bytes,
+ * which may grow the store by `grown`. `sum` is the cost of all its writes. The overlay's pages
+ * already count as part of the store. */
 static bool is_full_for(const struct node *node, size_t size, uint64_t grown,
                         const struct kv_cost *sum)
 {
     const struct kv_record written = {
         .type = KV_RECORD_OP,
-        .has_identity = true, /* if it was forwarded */
+        .has_identity = true, /* the larger case: a forwarded request */
         .value_size = (uint32_t)(node->scripts.run.writes.size + size + KV_OP_HEADER_SIZE),
     };
     const uint64_t overtaken = node_overtaken_bytes(&node->pending, sum);
@@ -124,7 +126,7 @@ bool node_may_log_literal(const struct node *node, size_t size)
     return why_too_much(node, size, 1, sum) == NULL && !is_full_for(node, size, 0, sum);
 }
 
-/* Adds the call to those that enter the log. */
+/* Appends the op to the run's writes, which will enter the log. */
 static void keep_op(struct node_script_run *run, const struct kv_op *op)
 {
     size_t size = kv_argument_size(kv_op_size(op));
@@ -151,7 +153,7 @@ void node_log_literal(struct node *node, const uint8_t *bytes, size_t size)
     keep_op(&node->scripts.run, &request.op);
 }
 
-/* The program goes on, and may hide the error. */
+/* Fails one op of a script. The script goes on, and may catch the error. */
 static void refuse_op(struct node *node, const struct kv_op *op, const char *error,
                       struct buffer *reply)
 {
@@ -159,9 +161,9 @@ static void refuse_op(struct node *node, const struct kv_op *op, const char *err
     answer_put_error(reply, error);
 }
 
-/* Whether the program may make this write. If there is no room, and a script that has written
- * nothing yet makes the call, only this call fails; otherwise the program ends. So a transaction is
- * not done in part. `sum` is the cost of all its writes, this one included. */
+/* Whether the run may make this write. If space is lacking and the write is a script's first,
+ * only this op fails; otherwise the whole run ends. So a transaction is never done in part.
+ * `sum` is the cost of all the run's writes, this one included. */
 static bool may_write(struct node *node, const struct kv_op *op, const struct kv_cost *cost,
                       const struct kv_cost *sum, struct buffer *reply)
 {
@@ -178,14 +180,15 @@ static bool may_write(struct node *node, const struct kv_op *op, const struct kv
     return false;
 }
 
-/* -- Answers ----------------------------------------------------------------------------------- */
+/* -- Replies ----------------------------------------------------------------------------------- */
 
-/* Receives the answer of a call. Pieces after the program has reached a limit are dropped. */
+/* A listener that collects the reply of an op. Elements are dropped once the run has reached a
+ * limit. */
 struct collector {
     const struct clients *clients;
     struct script_budget *budget;
     struct buffer *reply;
-    uint64_t reply_max; /* bytes */
+    uint64_t reply_max; /* the size limit of `reply`, in bytes */
 };
 
 static void collect(void *context, const struct kv_reply *given)
@@ -200,16 +203,18 @@ static void collect(void *context, const struct kv_reply *given)
         answer_put(collector->reply, element);
 }
 
-/* -- Calls ------------------------------------------------------------------------------------- */
+/* -- Ops --------------------------------------------------------------------------------------- */
 
-/* KEYS is carried out as a scan. The answer to a scan begins with two additional pieces: an array
- * and the cursor. */
+/* In a script, KEYS is executed as a series of SCANs. A SCAN's reply begins with two extra
+ * elements: an array header and the cursor. */
 #define SCAN_ELEMENTS 2
 
 struct parts {
     int64_t cursor;
-    int elements;          /* pieces of this part so far, from -SCAN_ELEMENTS on */
-    struct kv_reply first; /* the first piece; its number is the sum over all parts */
+    /* counts the elements of the current SCAN's reply, from -SCAN_ELEMENTS on */
+    int elements;
+    /* the header of the array of keys; its length is summed over all SCANs */
+    struct kv_reply first;
     struct collector others;
 };
 
@@ -227,7 +232,7 @@ static void on_part(void *context, const struct kv_reply *element)
     struct parts *parts = context;
     int64_t number = parts->first.number;
 
-    if (element->type == KV_REPLY_ERROR) { /* an error is the whole answer */
+    if (element->type == KV_REPLY_ERROR) { /* an error replaces the whole reply */
         parts->elements = 0;
         buffer_take(parts->others.reply, parts->others.reply->size);
     }
@@ -266,7 +271,8 @@ static void find_keys(struct node *node, const struct kv_op *op, const struct co
     buffer_release(&others);
 }
 
-/* Reads and deletions fill a draft too, and StoreBytes does not stop them. */
+/* Ends a run whose overlay has grown too large. Reads and deletions fill an overlay too, and the
+ * check of writes against StoreBytes does not stop them. */
 static void check_overlay(struct node *node)
 {
     const struct kv_overlay_bytes bytes = kv_overlay_bytes(node->scripts.overlay);
@@ -307,20 +313,21 @@ void node_script_execute(struct node *node, const struct kv_op *op, struct buffe
         find_keys(node, op, &collector);
     else
         kv_overlay_apply(node->scripts.overlay, op, &listener);
-    if (script_look(&run->budget) && node_runs_long_script(node)) /* any call may take long */
+    /* any op may take long, so check the time */
+    if (script_look(&run->budget) && node_runs_long_script(node))
         check_overlay(node);
 }
 
 /* -- redis.call() ------------------------------------------------------------------------------ */
 
-/* Whether scripts may use the command: calls to the store, and commands with an answer that needs
- * no connection. */
+/* Whether scripts may use the command: ops of the store, and commands whose reply needs no
+ * connection. */
 static bool is_for_scripts(const struct command *command)
 {
     return command->opcode != 0 || (command->make != NULL && command->answer != session_unwatch);
 }
 
-/* Makes the call to the store for a command of a script. Returns NULL or an error. */
+/* Parses a script's command into an op. Returns NULL or an error. */
 static const char *make_op(struct node *node, const struct command_input *input, bool reads_only,
                            struct request *request)
 {
@@ -346,7 +353,7 @@ static const char *make_op(struct node *node, const struct command_input *input,
     return NULL;
 }
 
-/* SELECT: for the rest of the script. */
+/* Handles SELECT, which holds for the rest of the script. */
 static void choose_database(struct node *node, const struct command_input *input,
                             struct buffer *reply)
 {
@@ -363,7 +370,7 @@ static void choose_database(struct node *node, const struct command_input *input
     answer_put(reply, &(struct kv_reply){ .type = KV_REPLY_OK });
 }
 
-/* redis.call() */
+/* Executes one redis.call() of a script. */
 static void on_call(void *context, const struct kv_argument *arguments, uint32_t count,
                     struct script_flags flags, struct buffer *reply)
 {
@@ -409,7 +416,7 @@ static void on_note(void *context, const char *text, size_t size)
     struct node *node = context;
     char whole[LOGGER_QUOTE_MAX], quoted[LOGGER_QUOTE_MAX];
 
-    if (node->scripts.notes++ >= NOTES_MAX) /* in this turn */
+    if (node->scripts.notes++ >= NOTES_MAX) /* the count restarts each turn */
         return;
     snprintf(whole, sizeof whole, "%.*s", size < sizeof whole ? (int)size : LOGGER_QUOTE_MAX - 1,
              text);

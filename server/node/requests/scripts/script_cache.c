@@ -1,5 +1,5 @@
-/* The scripts that this node knows by their hashes: those that its own clients have sent. The
- * leader always gets the source, so a change of the leader does not matter. */
+/* The script cache: the scripts that this node's own clients have sent, by their SHA-1 hashes.
+ * The leader always gets a script's source, so a change of leader does not matter. */
 #include <string.h>
 
 #include "server/client/redis/arguments.h"
@@ -10,8 +10,8 @@
 
 /* -- EVALSHA ----------------------------------------------------------------------------------- */
 
-/* If the call is a script, remembers it, and replaces a hash by the source in `resolved`, whose
- * arguments are then in `scratch`. Other calls are not changed. Returns NULL or an error. */
+/* Caches the script of an EVAL, or turns an EVALSHA into an EVAL in `resolved`, whose arguments
+ * are then in `scratch`. Other ops are unchanged. Returns NULL or an error. */
 static const char *resolve_one(struct node *node, const struct kv_op *op,
                                struct command_scratch *scratch, struct kv_op *resolved)
 {
@@ -42,7 +42,8 @@ static const char *resolve_one(struct node *node, const struct kv_op *op,
     return error;
 }
 
-/* EXEC. If one of its scripts is unknown, the answer has the error in its place. */
+/* Resolves the scripts of an EXEC. An unknown script is replaced by its NOSCRIPT error, which
+ * becomes that element of the reply. */
 static const char *resolve_multi(struct node *node, const struct kv_op *op,
                                  struct request *resolved)
 {
@@ -83,7 +84,8 @@ const char *node_resolve_scripts(struct node *node, const struct request *reques
     resolved->acl_hash = request->acl_hash;
     if (error == NULL && node->identity.feature_level < ENTRY_LEVEL_0_3 &&
         client_is_too_large_for_older(resolved))
-        return "ERR " CLIENT_TOO_LARGE_FOR_OLDER; /* with its sources */
+        /* the request has grown by its scripts' sources */
+        return "ERR " CLIENT_TOO_LARGE_FOR_OLDER;
     return error;
 }
 
