@@ -1,4 +1,4 @@
-/* The table of the keys that clients wait for. The test stands in for those whom it tells. */
+/* The table of the keys that clients are blocked on. The test stands in for the modules that it notifies. */
 #include "server/node/requests/blocking/blocked_keys.h"
 
 #include <check.h>
@@ -54,7 +54,7 @@ START_TEST(many_groups_of_a_stream_cost_no_more_each)
     ck_assert_msg(changed->next != changed && changed->next->next == changed, "one entry is told");
     for (uint32_t i = 0; i < GROUPS; i++) {
         struct blocked_key *key = hold_group(node, i);
-        ck_assert_uint_eq(key->holders, 2);
+        ck_assert_uint_eq(key->references, 2);
         blocked_key_unref(node, key);
         blocked_key_unref(node, key);
     }

@@ -12,7 +12,7 @@
 
 /* -- Counting voters --------------------------------------------------------------------------- */
 
-/* Whether a connected node would vote. Older versions do not report it: assume yes. */
+/* Whether a connected node would vote. Until its first report, assume yes. */
 static enum peer_vote vote_of(struct node *node, uint32_t id)
 {
     const struct node_known *known = node_known(node, id);

@@ -129,7 +129,7 @@ static void put_summary(struct node_text *text, const struct peer_summary *summa
     node_put_string(text, summary->version);
 }
 
-/* The role of a member. Nodes of older versions send no summary, so only leaders are known. */
+/* The role of a member. Until its summary arrives, only a leader is known. */
 static const char *role_of(const struct node *node, const struct view *view)
 {
     if (!view->is_linked)

@@ -12,7 +12,7 @@ static bool is_within(const struct node *node, uint64_t since_ns, uint64_t limit
     return node->now_ns - since_ns < limit_ms * NODE_NS_PER_MS;
 }
 
-/* Whether the limit has passed. A question without an answer stays open until it is refused. Only
+/* Whether the limit has passed. A probe without a reply stays open until it is refused. Only
  * then is the next one asked. */
 static bool has_waited(const struct node *node)
 {

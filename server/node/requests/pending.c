@@ -20,9 +20,11 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "server/base/endian.h"
 #include "server/client/encode.h"
 #include "server/node/effects.h"
 #include "server/node/state.h"
+#include "server/script/answer.h"
 
 #define BATCH_BYTES_MIN (64u << 10)
 #define BATCH_BYTES_KEPT (4u << 20) /* a larger batch goes to the log without a copy */
@@ -50,6 +52,18 @@ void node_reply_to_change(struct node *node, const struct pending_list *requests
 void node_complete_streamed(struct node *node, const struct pending_request *pending)
 {
     node_complete_pending(node, pending, NULL);
+}
+
+void node_reply_to_script(struct node *node, const struct pending_list *list,
+                          const struct pending_request *pending)
+{
+    struct kv_listener listener = client_listener(pending->client);
+    const uint8_t *bytes = pending_list_bytes(list, pending);
+    uint32_t front = load_u32(bytes);
+
+    if (!pending->noreply)
+        answer_tell(bytes + front, pending->size - front, &listener);
+    node_complete_streamed(node, pending);
 }
 
 /* -- Pending requests -------------------------------------------------------------------------- */

@@ -149,6 +149,10 @@ bool node_can_propose_batch(const struct node *node); /* if false, waiting alone
 void node_propose_batch(struct node *node);
 /* Completes a pending request whose reply was already passed to the client's listener. */
 void node_complete_streamed(struct node *node, const struct pending_request *pending);
+/* Sends a script's reply that was kept in `list`, now that the state which the script has seen
+ * is certain. */
+void node_reply_to_script(struct node *node, const struct pending_list *list,
+                          const struct pending_request *pending);
 /* Completes a pending request with `reply`. */
 void node_complete_pending(struct node *node, const struct pending_request *pending,
                            const struct reply *reply);

@@ -421,18 +421,6 @@ enum client_verdict node_take_script(struct node *node, struct client *client,
     return CLIENT_PENDING;
 }
 
-void node_reply_to_script(struct node *node, const struct pending_list *list,
-                          const struct pending_request *pending)
-{
-    struct kv_listener listener = client_listener(pending->client);
-    const uint8_t *bytes = pending_list_bytes(list, pending);
-    uint32_t front = load_u32(bytes);
-
-    if (!pending->noreply)
-        answer_tell(bytes + front, pending->size - front, &listener);
-    node_complete_streamed(node, pending);
-}
-
 static void give_back(struct command_scratch *scratch)
 {
     if (scratch->capacity > BUFFER_BYTES_KEPT)

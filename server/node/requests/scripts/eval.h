@@ -102,10 +102,6 @@ bool node_scripts_are_busy(const struct node *node);
  * `reply`. Returns false, and appends nothing, if the script writes or reaches a limit. */
 bool node_read_by_script(struct node *node, const struct client *client,
                          const struct request *request, uint64_t clock_ms, struct buffer *reply);
-/* Sends a script's reply that was kept in `list`, now that the state which the script has seen
- * is certain. */
-void node_reply_to_script(struct node *node, const struct pending_list *list,
-                          const struct pending_request *pending);
 /* Ends the turn's overlay. Call it when the turn's batch has been proposed, or will not be. */
 void node_end_scripts(struct node *node);
 void node_scripts_release(struct node *node);
