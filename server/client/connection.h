@@ -52,8 +52,6 @@ struct client {
     struct kv_frozen *frozen; /* frozen.h; or NULL */
 
     struct output output;
-    /* Elements of the current reply so far, less those that they announce: 1 once it is complete. */
-    uint64_t reply_balance;
     uint64_t reserved_bytes; /* estimated size of the replies of pending reads */
     uint32_t outstanding;
     uint32_t proof; /* by what it has logged in (auth/acl.h) */
@@ -65,6 +63,8 @@ struct client {
 
     const struct acl *acl; /* of its user; NULL: it may do everything */
     uint64_t cookie;
+    /* Elements of the current reply so far, less those that they announce: 1 once it is complete. */
+    uint32_t reply_balance;
     uint8_t holder;
     uint8_t users_known; /* enum users_known */
 

@@ -264,7 +264,7 @@ static void on_element(void *context, const struct kv_reply *answer)
                                                              .answer = *answer });
         return;
     }
-    client->reply_balance += 1 - parts_of(answer);
+    client->reply_balance += 1 - (uint32_t)parts_of(answer);
     session_put_element(client, answer);
 }
 

@@ -678,7 +678,8 @@ START_TEST(a_release_before_the_last_one_is_refused_by_name)
     ck_assert_int_eq(raw_frame(&raw).refusal.reason, FRAME_WRONG_PROTOCOL);
     ck_assert_uint_eq(raw_frame(&raw).refusal.protocol_min, 3);
     ck_assert_uint_eq(raw_frame(&raw).refusal.protocol_max, 3);
-    ck_assert(has_note(two, "its version is too old for this one: upgrade it"));
+    ck_assert(has_note(
+        two, "its version is too old for this one: upgrade it to 0.2.0 first, or stop all nodes"));
     close(raw.fd);
 }
 END_TEST
