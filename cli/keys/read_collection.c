@@ -38,7 +38,7 @@ struct reader {
     struct resp_reply *reply; /* the last one */
 };
 
-/* -- Answers ----------------------------------------------------------------------------------- */
+/* -- Replies ----------------------------------------------------------------------------------- */
 
 static struct resp_word word_of(const char *text)
 {

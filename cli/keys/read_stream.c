@@ -26,7 +26,7 @@ struct reader {
     struct resp_reply *reply; /* the last one */
 };
 
-/* -- Answers ----------------------------------------------------------------------------------- */
+/* -- Replies ----------------------------------------------------------------------------------- */
 
 static bool next_answer(struct reader *reader)
 {

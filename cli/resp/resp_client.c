@@ -76,7 +76,7 @@ void resp_client_send(struct resp_client *client, const struct buffer *requests)
     connection_send(&client->connection, buffer_front(requests), requests->size);
 }
 
-/* -- Answers ----------------------------------------------------------------------------------- */
+/* -- Replies ----------------------------------------------------------------------------------- */
 
 /* Parses a line of a reply. Its first letter is the type. */
 static bool read_head(const uint8_t *line, size_t size, struct resp_reply *reply)

@@ -12,10 +12,11 @@
 
 static const char all_in_use[] = "all client connections are in use (Clients)";
 static const char all_in_use_resp[] = "-ERR max number of clients reached\r\n"; /* Redis's text */
-/* TLS has no words: a fatal alert, internal_error (RFC 8446, 6.2). */
+/* The refusal for a TLS client, before any handshake: a fatal alert, internal_error (RFC 8446,
+ * 6.2). */
 static const uint8_t all_in_use_tls[] = { 21, 3, 3, 0, 2, 2, 80 };
 
-/* -- Places ------------------------------------------------------------------------------------ */
+/* -- The limit --------------------------------------------------------------------------------- */
 
 static bool has_free_connection(const struct clients *clients)
 {
@@ -40,8 +41,9 @@ bool client_may_ask(struct client *client, const struct request *request)
     return !needs_ordinary_connection || !is_linked(&client->in_operators);
 }
 
-/* How to refuse a client, by the `size` bytes that were received into the shared buffer, and are
- * discarded. `is_plain`: the connection is not encrypted. Empty: in the text protocol. */
+/* Chooses the refusal for a client's protocol, by the `size` bytes that were received into the
+ * shared buffer and are discarded. `is_plain`: the connection is not encrypted. An empty result:
+ * use the text protocol. */
 static struct iovec find_refusal(const struct clients *clients, ptrdiff_t size, bool is_plain)
 {
     const struct clients_limits *limits = &clients->limits;
@@ -64,7 +66,7 @@ void client_refuse(struct client *client)
 
     clients->stats.refused++;
     clients_note(clients, "client connection refused", all_in_use);
-    if (transport_is_handshaking(client)) { /* it would have to wait for the reason */
+    if (transport_is_handshaking(client)) { /* no error can be sent before the handshake ends */
         client_close_later(client, NULL, NULL);
         return;
     }
@@ -83,7 +85,7 @@ void client_refuse(struct client *client)
 
 /* -- Accepting --------------------------------------------------------------------------------- */
 
-/* A timer, since any kind of descriptor will do. */
+/* The spare descriptor is a timer, since any kind will do. */
 void clients_hold_spare(struct clients *clients)
 {
     if (clients->spare_fd < 0)
@@ -140,8 +142,8 @@ static struct client *oldest_silent_operator(const struct clients *clients)
     return NULL;
 }
 
-/* Makes room for a connection that may be an operator's. Only its first request will tell, so the
- * oldest silent one is refused instead. */
+/* Makes space for a connection beyond the limit, which may be an operator's. Only its first request
+ * will show that, so the oldest such connection that has sent nothing is refused instead. */
 static bool make_space_for_operator(struct clients *clients)
 {
     if (clients->operator_count < CLIENTS_OPERATORS_MAX)

@@ -1,8 +1,8 @@
 /* Checks the passwords that clients send.
  *
- * The answer to a wrong password is delayed, each time twice as long, up to 0.8 s. Meanwhile the
+ * The reply to a wrong password is delayed, each time twice as long, up to 0.8 s. Meanwhile the
  * connection is not read. Connections of the same address are answered one after the other, at
- * least 0.1 s apart. If the answer would come later than after WAITS_NS, the password is refused
+ * least 0.1 s apart. If the reply would come later than after WAITS_NS, the password is refused
  * without a check.
  *
  * A right password is answered at once, unless wrong ones from the same address wait for their
@@ -14,8 +14,8 @@
  *     address               connections guess
  *     to other addresses    no delay
  *
- * After a right password, all passwords from its address are checked, and right ones are answered
- * at once. So a misconfigured application cannot lock out others on the same machine. */
+ * After a right password, all passwords from its address are checked, and right ones are
+ * answered at once. So a misconfigured application cannot lock out others on the same machine. */
 #include <errno.h>
 #include <stdio.h>
 #include <string.h>
@@ -74,9 +74,9 @@ static void note_guess(struct clients *clients, struct password_source *source, 
         source->noted_ns = clients->now_ns;
 }
 
-/* -- Answers that come late -------------------------------------------------------------------- */
+/* -- Replies that come late -------------------------------------------------------------------- */
 
-/* When a wrong password that comes now is answered. */
+/* The time at which a wrong password that arrives now is answered. */
 static uint64_t find_turn(const struct password_source *source, uint64_t now_ns)
 {
     uint64_t own_ns = now_ns + ((uint64_t)WAIT_NS << source->guesses);
@@ -147,7 +147,7 @@ bool clients_are_open(const struct clients *clients)
 
 /* -- Certificates ------------------------------------------------------------------------------ */
 
-/* False: the other side has shown no certificate that names anybody. `tls` may be NULL. */
+/* Reads the user's name from the client's certificate. False: there is none. `tls` may be NULL. */
 static bool find_name(const struct tls *tls, char text[TLS_USER_MAX], struct kv_argument *name)
 {
     if (tls == NULL || !tls_user(tls, text))
@@ -156,7 +156,7 @@ static bool find_name(const struct tls *tls, char text[TLS_USER_MAX], struct kv_
     return true;
 }
 
-/* The rights of the user whom the certificate names; NULL: it names none who may log in. */
+/* The ACL of the user that the certificate names; NULL if there is no such user, or it is off. */
 static const struct acl *find_certified(const struct clients *clients, const struct tls *tls)
 {
     char text[TLS_USER_MAX];
@@ -166,8 +166,8 @@ static const struct acl *find_certified(const struct clients *clients, const str
     return acl != NULL && acl->is_on ? acl : NULL;
 }
 
-/* Whether the certificate was made for somebody else than `default`. `raftkv` shows that of the
- * nodes, where it can read their key. */
+/* Whether the certificate names anyone but `default`. The nodes' own certificate, which `raftkv`
+ * shows where it can read their key, does not count. */
 static bool is_guest(const struct tls *tls)
 {
     char text[TLS_USER_MAX];
@@ -177,9 +177,9 @@ static bool is_guest(const struct tls *tls)
            !(find_name(tls, text, &name) && acl_is_default_user(&name));
 }
 
-/* Where certificates are required, they alone keep strangers from an open `default`. So once there are
- * users, no certificate leads there: else to switch its user off, or to delete it, would give it all
- * rights. The last user leaves `default` behind in the store (KV_KEEP_DEFAULT). */
+/* Whether a client with this certificate is `default` without a password. Once there are users, a
+ * guest's certificate never is: otherwise, disabling or deleting its user would give it all
+ * permissions. Deleting the last user leaves `default` in the store (KV_KEEP_DEFAULT). */
 static bool is_open_to(const struct clients *clients, const struct tls *tls)
 {
     return clients_are_open(clients) && (clients->users.count == 0 || !is_guest(tls));
@@ -212,16 +212,16 @@ void client_begin_login(struct client *client)
 
 /* -- Logins ------------------------------------------------------------------------------------ */
 
-/* What comes of a password. */
+/* The result of checking a password. */
 struct login {
     const struct acl *acl;
     uint32_t proof;
     uint64_t answer_ns; /* when to answer; 0: at once */
 };
 
-/* PasswordFile lets in whoever knows a password of it, whatever the users are: so nobody can lock out
- * the operators. A `default` without a password accepts none: those to whom it is open are not
- * judged. */
+/* Checks a password. One from PasswordFile is accepted whatever the users are, so that operators
+ * cannot be locked out. A `default` without a password accepts none: clients to which it is open
+ * never get here. */
 static bool accept(const struct clients *clients, const struct kv_argument *user,
                    const struct kv_argument *password, struct login *login)
 {
@@ -290,7 +290,7 @@ enum password_verdict client_authenticate(struct client *client, const struct kv
         delay(client, login.answer_ns);
     if (verdict == PASSWORD_WRONG)
         acl_log_add(client, "auth", &(struct kv_argument){ (const uint8_t *)"AUTH", 4 }, user);
-    if (verdict == PASSWORD_RIGHT) { /* after a wrong one, it stays logged in if it was */
+    if (verdict == PASSWORD_RIGHT) { /* after a wrong password, an earlier login stays valid */
         client->acl = login.acl;
         client->proof = login.proof;
         client->is_trusted = true;

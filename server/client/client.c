@@ -36,11 +36,11 @@ _Static_assert(REQUEST_HOST_SIZE_MAX == OS_HOST_MAX - 1, "a request names any ho
 #define NOTE_INTERVAL_NS 100000000u
 #define NOTE_AGAIN_NS UINT64_C(60000000000)
 #define STALL_GRACE_NS 1000000000u /* how long a slow reader may hold memory that others need */
-#define SMALL_REPLY_BYTES 128u     /* of a request that returns no value */
-#define STREAM_SHARE 16u           /* a stream carries many clients: it has the share of 16 */
+#define SMALL_REPLY_BYTES 128u     /* the reply to a request that returns no value */
+#define STREAM_SHARE 16u           /* a forward channel has many clients, and 16 shares */
 #define HELD_NS 20000000u          /* a held write is offered again after this at the latest */
-/* A request is made anew each time it is offered. So a large one that has to wait is offered again only
- * after so many times as long as that took. */
+/* A request is parsed again each time it is offered. So a large one that has to wait pauses for
+ * LARGE_PAUSES times as long as that took. */
 #define LARGE_REQUEST_BYTES (256u << 10)
 #define LARGE_PAUSES 4u
 /* Descriptors that are reserved for the rest of the node; if there are few, half of all. It needs
@@ -108,7 +108,8 @@ void client_note_once(const struct client *client, const char *message, const ch
         *note = (struct clients_note){ hash, clients->now_ns + NOTE_AGAIN_NS };
 }
 
-/* The small replies to a stream's unanswered requests take at most a quarter of its output. */
+/* Whether the pipeline may get deeper. A forward channel may exceed the configured depth, as long
+ * as small replies to all its pending requests fit a quarter of its output. */
 static bool may_ask_more(const struct client *client)
 {
     const struct clients *clients = client->clients;
@@ -148,7 +149,7 @@ struct client *client_new(struct clients *clients)
     return client;
 }
 
-/* Puts the connection behind all others that can be run; but a handshake before all others. */
+/* Queues the connection as the last runnable one; a TLS handshake goes first in its own queue. */
 static void queue_work(struct client *client)
 {
     struct clients *clients = client->clients;
@@ -177,7 +178,7 @@ void client_on_ready(void *owner, uint32_t events)
     struct client *client = owner;
     if (client->is_blocked && ((events & OS_HANGUP) != 0 ||
                                ((events & OS_READABLE) != 0 && transport_has_ended(client)))) {
-        client_close(client); /* at once: an element may come in this turn */
+        client_close(client); /* at once, or a push in this turn could serve it */
         return;
     }
     if (events & OS_HANGUP)
@@ -248,8 +249,8 @@ static enum step run_large(struct client *client, struct input_budget *budget)
     return step;
 }
 
-/* Connections that have to wait after some requests in this turn. They go behind those that have had
- * none, or a pipeline would take all room that becomes free. */
+/* Connections that have to wait after some requests in this turn. They are queued after those that
+ * have had none, or one pipeline would take all capacity that becomes free. */
 struct served {
     struct list_link held, starved;
 };
@@ -450,8 +451,8 @@ static uint32_t connections_within(const struct clients_limits *limits, int desc
     return all - reserved < limits->connections ? all - reserved : limits->connections;
 }
 
-/* Raises the limits if needed, so that a pipeline of small replies fits the output, and two such with
- * the largest value fit the memory. */
+/* Raises the limits if needed, so that a pipeline of small replies fits the output, and two such
+ * pipelines with the largest value each fit the memory. */
 static void set_limits(struct clients *clients, const struct clients_limits *limits)
 {
     clients->limits = *limits;

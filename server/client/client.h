@@ -6,17 +6,17 @@
  * keeps (CLIENT_PENDING) in the same order, with client_complete(). A request that the owner can
  * answer at once must not overtake them: while client_outstanding() is not 0, the owner returns
  * CLIENT_LATER and gets the request again. This layer does the same for errors that it answers
- * itself. CLIENT_ALONE is for a request whose answer may come out of order: it starts when nothing
+ * itself. CLIENT_ALONE is for a request whose reply may come out of order: it starts when nothing
  * is pending, and the connection is not read until it is answered.
  *
  * Limits. While a connection has too many unanswered requests or too many unsent bytes of replies,
  * it is not read and its buffered input is not parsed, so the client is slowed down (backpressure).
- * Messages cannot be slowed down, so a subscriber is closed beyond `output_bytes`. All buffers
- * together stay within `memory_bytes`. An idle connection holds no buffer.
+ * Pub/Sub messages cannot be slowed down, so a subscriber is closed beyond `output_bytes`. All
+ * buffers together stay within `memory_bytes`. An idle connection holds no buffer.
  *
- * Operators. CLIENTS_OPERATORS_MAX connections beyond the limit are accepted for requests that are
- * not about keys, so that an operator can inspect and repair a node whose connections are all in
- * use. */
+ * Operators. CLIENTS_OPERATORS_MAX connections beyond the limit are accepted for requests that
+ * are not about keys, so that an operator can inspect and repair a node whose connections are
+ * all in use. */
 #pragma once
 
 #include "server/base/steps.h"
@@ -35,32 +35,32 @@ struct tls;
 struct tls_context;
 
 enum client_verdict {
-    CLIENT_ANSWERED,  /* client_answer() was called, or no answer is needed */
+    CLIENT_ANSWERED,  /* client_answer() was called, or no reply is needed */
     CLIENT_PENDING,   /* client_complete() will be called, exactly once */
-    CLIENT_ALONE,     /* the same, but no other request is pending, and none comes before */
+    CLIENT_ALONE,     /* like PENDING; no other request is offered until it completes */
     CLIENT_LATER,     /* offer it again when all earlier requests are completed */
     CLIENT_NEXT_TURN, /* offer it again in the next turn */
-    CLIENT_FULL,      /* the same, and offer no other request in this turn: the batch is full */
+    CLIENT_FULL,      /* like NEXT_TURN; the batch is full, so offer no other either */
     CLIENT_HELD,      /* offer it again when any request is completed, or after a while */
 };
 
 #define CLIENTS_OPERATORS_MAX 16
 
-/* Channels, and how many clients have subscribed to each. */
+/* For PUBSUB NUMSUB: channels, and the subscriber count of each. */
 #define SUBSCRIBER_COUNTS_BYTES_MAX 65536u
 struct subscriber_counts {
-    uint64_t request; /* the number of the request that asks: client_request_number() */
+    uint64_t request; /* client_request_number() of the NUMSUB */
     bool is_sharded;
     uint32_t count, size;    /* channels, and the bytes of their names */
     const uint8_t *channels; /* each name after its size in 4 bytes; borrowed */
-    uint32_t *subscribers;   /* `count` sums */
+    uint32_t *subscribers;   /* the count for each channel */
 };
 
-/* Why a client that waits (REQUEST_WAIT) is to wait no longer. */
+/* Why a blocked client (REQUEST_WAIT) is unblocked. */
 enum client_unblock {
-    CLIENT_HAS_LEFT,      /* it is closed. Complete its request now */
-    CLIENT_UNBLOCK,       /* as if its time were up */
-    CLIENT_UNBLOCK_ERROR, /* the same, with an error */
+    CLIENT_HAS_LEFT,      /* it has disconnected: complete its request now */
+    CLIENT_UNBLOCK,       /* CLIENT UNBLOCK: as if it had timed out */
+    CLIENT_UNBLOCK_ERROR, /* CLIENT UNBLOCK ERROR */
 };
 
 struct clients_owner {
@@ -74,7 +74,7 @@ struct clients_owner {
     /* Adds the subscribers at other nodes. Returns false if they are not known yet: then the request
      * is offered again, as with CLIENT_HELD. NULL: there are no other nodes. */
     bool (*add_subscriber_counts)(void *context, struct subscriber_counts *counts);
-    /* NULL: the owner knows no REQUEST_WAIT. */
+    /* Ends a blocked request. NULL: the owner does not support REQUEST_WAIT. */
     void (*on_unblock)(void *context, struct client *client, enum client_unblock why);
     /* Logs an event: a refused or closed connection, and the reason. */
     void (*on_note)(void *context, const char *message, const char *why);
@@ -92,8 +92,8 @@ struct clients_limits {
     uint64_t store_bytes; /* the limit of the node's store, only for INFO and CONFIG GET */
     uint32_t request_timeout_ms;
     struct passwords *passwords; /* borrowed; NULL: clients need no password */
-    struct tls_context *tls;     /* borrowed, and stays the same; NULL: none speaks TLS */
-    bool needs_tls;              /* refuse who does not */
+    struct tls_context *tls;     /* borrowed, and never changes; NULL: no TLS */
+    bool needs_tls;              /* refuse clients that do not use TLS */
     const char *service; /* the service name for Sentinel clients; borrowed; NULL: any name */
 };
 
@@ -120,29 +120,32 @@ bool client_is_too_large_for_older(const struct request *request);
     "more than 65536 words or 64 MiB at once need the new version on all nodes: upgrade the " \
     "others"
 
-/* Tells clients that follow a Sentinel that the leader, or its address, has changed. `place`: "HOST
- * PORT". */
+/* Publishes +switch-master for Sentinel clients if the leader, or its address, has changed.
+ * `address`: "HOST PORT". */
 void clients_announce_leader(struct clients *clients, const char *address);
 
-/* Why this node has had no leader for long; NULL: that is not so. Borrowed until the next call.
- * Meanwhile it names no master, and sends Redis's clients elsewhere (redis/retries.h). */
+/* Sets why this node has had no leader for long; NULL: it has one, or had one recently. `why` is
+ * borrowed until the next call. Meanwhile the node names no master, and sends Redis clients
+ * elsewhere (redis/retries.h). */
 void clients_set_leaderless(struct clients *clients, const char *why);
 
-/* Tells a message to its subscribers (redis/pubsub/subscriptions.h), in the next clients_deliver_messages(). */
+/* Queues a Pub/Sub message for its subscribers (redis/pubsub/subscriptions.h).
+ * clients_deliver_messages() sends it. */
 struct kv_message;
 void clients_publish(struct clients *clients, const struct kv_message *message);
-/* Tells messages. Returns false if the turn has no time for more: then call it again in the next one,
- * and apply nothing until it returns true, so that messages cannot pile up. `steps` begins at 0 in
- * each turn. A step is one telling, or about ten comparisons with patterns. So many take less than
- * 0.1 ms, and up to 2 ms if all clients need memory that was never used. The last comparison may take
- * 1 ms more (KV_CHANNEL_SIZE_MAX). */
+/* Delivers queued Pub/Sub messages. Returns false if the turn has no time for more: then call it
+ * again in the next one, and apply nothing until it returns true, so that messages cannot pile up.
+ * `steps` begins at 0 in each turn. A step is one delivery, or about ten comparisons with patterns.
+ * The maximum takes less than 0.1 ms, and up to 2 ms if all clients need memory that was never
+ * used. The last comparison may take 1 ms more (KV_CHANNEL_SIZE_MAX). */
 #define CLIENTS_DELIVER_STEPS_MAX 256u
 bool clients_deliver_messages(struct clients *clients, uint64_t *steps);
-/* The same for the event of a key (redis/pubsub/keyspace_events.h), and whether any client would be told one. */
+/* Queues a keyspace notification (redis/pubsub/keyspace_events.h). clients_want_events(): whether
+ * any client would get one. */
 struct kv_event;
 void clients_notify_keyspace_event(struct clients *clients, const struct kv_event *event);
 bool clients_want_events(const struct clients *clients);
-/* Replaces the answer to PUBLISH (KV_FORM_SUBSCRIBERS) by the number of subscribers at this node. */
+/* Replaces the reply to PUBLISH (KV_FORM_SUBSCRIBERS) by the number of subscribers at this node. */
 void clients_count_subscribers(const struct clients *clients, struct kv_reply *answer);
 /* Adds the subscribers at this node. Ignores names that do not fit in `size`. */
 void clients_add_subscriber_counts(const struct clients *clients, struct subscriber_counts *counts);
@@ -155,27 +158,27 @@ struct kv;
 void clients_change_users(struct clients *clients, const struct kv *kv);
 /* Whether nobody needs a password to be the default user. */
 bool clients_are_open(const struct clients *clients);
-/* The same by the user `default` alone, whatever PasswordFile is. */
+/* Like clients_are_open(), but by the user `default` alone, ignoring PasswordFile. */
 bool clients_is_default_open(const struct clients *clients);
-/* Whether a user still has the rights with this mark (auth/acl.h); `rights`: set to them. */
+/* Whether a user still has the permissions of this ACL hash (auth/acl.h). Sets `acl` to them. */
 struct acl;
 bool clients_have_acl(const struct clients *clients, uint64_t mark, const struct acl **rights);
 
-/* Whether somebody who asks at another port may read facts about this node. Who could read them here
- * may: whoever can run INFO, or the commands of operators. Wrong passwords are counted, logged and
- * answered late, together with those of the clients of that address. */
+/* Checks whether a client of the admin port may read facts about this node: it may if its user can
+ * run INFO, or operator commands. Wrong passwords are counted, logged and answered late, together
+ * with those that the same address sends to the client port. */
 struct clients_visitor {
     const char *from;      /* "10.0.0.1:40001", and a name for the log */
     const struct tls *tls; /* its certificate may name the user; NULL: not encrypted */
     const struct kv_argument *user, *password; /* NULL: none was sent */
-    uint64_t answer_ns;                        /* set: when to answer; 0: at once */
+    uint64_t answer_ns;                        /* result: when to reply; 0: at once */
 };
 enum clients_admission {
     CLIENTS_ADMITTED,
     CLIENTS_ASKED,     /* a password is needed */
-    CLIENTS_REFUSED,   /* it is wrong */
+    CLIENTS_REFUSED,   /* the password is wrong */
     CLIENTS_UNREAD,    /* not checked: too many wrong ones from this address */
-    CLIENTS_FORBIDDEN, /* it is right, but the user may not */
+    CLIENTS_FORBIDDEN, /* the password is right, but the user lacks permission */
 };
 /* A user whom the cluster does not know counts as the default one. */
 enum clients_admission clients_admit(struct clients *clients, struct clients_visitor *visitor);
@@ -218,41 +221,41 @@ void client_answer(struct client *client, const struct request *request, const s
 void client_complete(struct client *client, bool noreply, const struct reply *reply);
 /* Call it before refusing all pending requests of the connection: its client may repeat them. */
 void client_expect_refusals(struct client *client);
-/* The answer to the only request, a REQUEST_WAIT, may take for ever: no memory is kept for it, and
- * on_unblock() may end it. */
+/* Blocks the client: its only pending request, a REQUEST_WAIT, may take for ever. No memory is
+ * reserved for the reply, and on_unblock() may end it. */
 void client_begin_wait(struct client *client);
-/* Whether the connection is closed, so that no answer arrives. */
+/* Whether the connection is closed, so that no reply arrives. */
 bool client_is_gone(const struct client *client);
-/* For answers in pieces: pass them to this listener, then call client_complete(), or
- * client_answer() for the current request, with a NULL reply. Values
- * must stay valid until then. If they are not one whole answer, the connection is closed. */
+/* To send a reply element by element, pass the elements to this listener, then call
+ * client_complete(), or client_answer() for the current request, with a NULL reply. Values must
+ * stay valid until then. If the elements are not exactly one complete reply, the connection is
+ * closed. */
 struct kv_listener client_listener(struct client *client);
 
 /* Logs that a command of this client was refused with `error`, once for each command
  * (redis/refusal_log.c). */
 void client_note_refused(const struct client *client, const struct kv_argument *arguments,
                          uint32_t count, const char *error);
-/* The same for a call or a script that has reached a limit of the node. */
+/* Logs likewise that an op or a script has reached a limit of the node. */
 void client_note_limit(const struct client *client, const struct kv_op *op, const char *error);
 
 /* Adds an entry to ACL LOG for a command that a script of this client has called. */
 void acl_log_add_script(const struct client *client, const struct acl *rights, const char *reason,
                         const struct kv_argument *object);
-/* The mark of the rights of its user. */
+/* The ACL hash that the client's requests carry (auth/acl.h). */
 uint64_t client_acl_hash(const struct client *client);
 
-/* No other connection of this process ever has the same. */
+/* CLIENT ID: unique among all connections that this process ever has. */
 uint64_t client_id(const struct client *client);
 /* The number of the current request, from within on_request(). It stays the same when the request
  * is offered again, and is unique among all connections. */
 uint64_t client_request_number(const struct client *client);
 
-/* A number that the owner stores with the connection; 0 at first. (The node stores the number of
+/* A cookie that the owner stores with the connection; 0 at first. (The node stores the number of
  * the last write's batch.) */
 uint64_t client_cookie(const struct client *client);
 void client_set_cookie(struct client *client, uint64_t cookie);
-/* Another such number. (The node stores which of its parts has the connection's unanswered
- * requests.) */
+/* A second cookie. (The node stores which of its parts has the connection's pending requests.) */
 uint8_t client_holder(const struct client *client);
 void client_set_holder(struct client *client, uint8_t holder);
 
@@ -275,7 +278,7 @@ bool client_is_stream(const struct client *client);
 uint64_t client_stream_taken(const struct client *client);
 /* The `context` that the owner passed with the stream. */
 void *client_stream_context(const struct client *client);
-/* Tries again to send a stream's answers. Streams have no event that says when there is room. */
+/* Tries again to send a stream's replies. Streams have no event for becoming writable. */
 void client_retry(struct client *client);
 
 struct clients_stats {

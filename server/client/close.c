@@ -110,7 +110,7 @@ void client_drop_input(struct client *client)
 void client_close_or_linger(struct client *client)
 {
     if (client->is_closing || client->is_at_end || client_is_stream(client))
-        client_close(client); /* the end of a stream loses no answers */
+        client_close(client); /* the end of a stream loses no replies */
     else if (!is_linked(&client->in_lingering) && transport_end(client))
         linger(client);
 }

@@ -7,7 +7,7 @@
  *                 read, and waits for memory for the reply; or on `held`: its next request is a
  *                 write, which the owner will accept later
  *     flush       has something to send, or has to be ended, at the end of this turn
- *                 or on `shaking`: its TLS handshake can go on; the newest first
+ *                 or on `handshaking`: its TLS handshake can go on; the newest first
  *     unfinished  waits for the rest of a request or TLS handshake; ordered by deadline
  *     stalled     its client does not read replies; ordered by the last progress. Or on `delayed`:
  *                 its client has sent a wrong password; ordered by the time of the answer
@@ -30,7 +30,8 @@
 #include "server/entry.h"
 #include "server/tls/certificates.h"
 
-/* What the node knows of the users for a connection's next request: client_await_users(). */
+/* Whether the node is known to have all ACL changes before a connection's next request: see
+ * client_await_users(). */
 enum users_known { USERS_NOT_ASKED, USERS_ASKED, USERS_KNOWN, USERS_UNKNOWN };
 
 struct client {
@@ -54,14 +55,14 @@ struct client {
     struct output output;
     uint64_t reserved_bytes; /* estimated size of the replies of pending reads */
     uint32_t outstanding;
-    uint32_t proof; /* by what it has logged in (auth/acl.h) */
+    uint32_t proof; /* how it has authenticated (auth/acl.h) */
 
-    uint64_t held_until_ns; /* its large request is not offered again before */
+    uint64_t held_until_ns; /* a large request is not offered again before this time */
     uint64_t deadline_ns;   /* while on `unfinished` or `lingering` */
     /* Since when it is on `stalled`, or until when it is delayed; at first: when it connected. */
     uint64_t stalled_ns;
 
-    const struct acl *acl; /* of its user; NULL: it may do everything */
+    const struct acl *acl; /* of its user; NULL: everything is allowed */
     uint64_t cookie;
     /* Elements of the current reply so far, less those that they announce: 1 once it is complete. */
     uint32_t reply_balance;
@@ -97,17 +98,17 @@ struct password_source {
 };
 #define PASSWORD_SOURCES_MAX 64
 
-/* What client_note_once() has logged, by a hash of the address and the words. */
+/* What client_note_once() has logged, by a hash of the address and the text. */
 #define CLIENTS_NOTES_MAX 64
 struct clients_note {
     uint32_t hash;
     uint64_t ends_ns; /* until then it is not logged again */
 };
 
-/* What was denied, for ACL LOG. */
+/* The entries of ACL LOG. */
 #define DENIALS_MAX 128
 struct denials {
-    uint64_t number; /* the last one given */
+    uint64_t number; /* the number of the newest entry */
     struct denial {
         uint64_t number, count, last_ns;
         char reason[8], context[9], object[128], user[64], client[CLIENT_NAME_MAX];
@@ -137,28 +138,29 @@ struct clients {
     bool memory_was_released; /* since `starved` was last tried */
     bool has_completed;       /* a request was completed since `held` was last tried */
     bool is_full;             /* the owner takes no more in this turn */
-    bool has_read_much;       /* the request at hand was a long read, and answered at once */
+    bool has_read_much;       /* the current request was a large read, answered at once */
     uint64_t held_until_ns;   /* when `held` is tried in any case */
     uint32_t operator_count, frozen_count;
 
-    /* Pieces of the current answer, if it can only be sent as a whole. */
+    /* The elements of the current reply to a text client, which can only be printed as a whole. */
     struct kv_reply elements[TEXT_ELEMENTS_MAX];
     uint32_t element_count;
 
     const struct client *parsing; /* the connection whose input is in use */
-    uint64_t large_ns;            /* since when, if it has a large request; else 0 */
+    uint64_t large_ns;            /* when parsing began, if its request is large; else 0 */
 
     struct output_pool pool;
     uint64_t input_memory, tls_memory, reserved_bytes, unsent_bytes, outstanding;
     uint64_t request_numbers; /* the last one given */
     uint64_t now_ns, noted_ns;
-    int64_t unix_ms;                            /* at the beginning of the turn */
-    uint32_t level, level_soon;                 /* clients_set_level() */
-    struct clients_stats stats, counted_before; /* the latter at CONFIG RESETSTAT */
-    uint8_t *shared; /* CLIENT_SHARED_SIZE bytes: the common input buffer */
+    int64_t unix_ms;            /* at the beginning of the turn */
+    uint32_t level, level_soon; /* clients_set_level() */
+    struct clients_stats stats,
+        counted_before; /* `counted_before`: as of the last CONFIG RESETSTAT */
+    uint8_t *shared;    /* CLIENT_SHARED_SIZE bytes: the common input buffer */
     struct clients_note notes[CLIENTS_NOTES_MAX];
     struct users users;    /* as the store has them */
-    char why_unknown[256]; /* why the last question about them had no answer */
+    char why_unknown[256]; /* why the last ReadIndex for them failed */
     struct denials denials;
     struct redis *redis; /* protocol.h */
 };
@@ -191,8 +193,8 @@ const char *client_name(const struct client *client, char name[CLIENT_NAME_MAX])
 void client_cut_host(const char *from, char host[PASSWORD_HOST_MAX]);
 /* Logs "<client_name()>: <what>". */
 bool client_note(const struct client *client, const char *message, const char *what);
-/* The same once a minute for an address, for what a client with wrong settings does on each of its
- * connections. */
+/* Like client_note(), but once a minute for each address: for what a misconfigured client does on
+ * every connection. */
 void client_note_once(const struct client *client, const char *message, const char *what);
 /* Logs at most one line in NOTE_INTERVAL_NS, so that floods do not reach the log. The statistics
  * count all events. Returns false if it did not log. */
@@ -211,10 +213,10 @@ bool clients_may_accept(const struct clients *clients);
  * matter. */
 void clients_hold_spare(struct clients *clients);
 void clients_stop_listening(struct clients *clients);
-/* Whether this connection may send this request. A connection on `operators` may not send requests
- * about keys, unless an ordinary place is free by now. */
+/* Whether this connection may send this request. A connection on `operators` may not send
+ * requests about keys, unless an ordinary connection is free by now. */
 bool client_may_ask(struct client *client, const struct request *request);
-/* Refuses a connection because all places are taken. */
+/* Refuses a connection because the limit of connections is reached. */
 void client_refuse(struct client *client);
 /* Removes the connection from `operators`. */
 void client_leave_operators(struct client *client);
@@ -222,8 +224,9 @@ void client_leave_operators(struct client *client);
 /* -- reply.c ----------------------------------------------------------------------------------- */
 
 uint64_t clients_memory(const struct clients *clients);
-/* Makes room for `size` bytes by closing other connections than `client`: first those with the
- * oldest unfinished requests, then the slowest readers. Returns false if that is not enough. */
+/* Frees `size` bytes of client memory by closing other connections than `client`: first those
+ * with the oldest unfinished requests, then the slowest readers. Returns false if that is not
+ * enough. */
 bool clients_free_memory(struct clients *clients, const struct client *client, size_t size);
 void client_put_reply(struct client *client, const struct reply *reply);
 /* Adds bytes of a reply. Call client_queue_flush() after the last ones. */
@@ -262,35 +265,35 @@ enum password_verdict {
 };
 #define PASSWORD_UNREAD_TEXT "too many wrong passwords have come from this address: try again later"
 
-/* Checks the password of a user; NULL: the default one. If it is right, the client has the rights of
- * that user from now on. Otherwise the answer is delayed. */
+/* Checks a password; `user` NULL: the default one. If it is right, the client has that user's ACL
+ * from now on. Otherwise the reply is delayed. */
 enum password_verdict client_authenticate(struct client *client, const struct kv_argument *user,
                                           const struct kv_argument *password);
 const char *client_user(const struct client *client);
-/* Makes it a client that has sent no password yet: the user whom its certificate names; else
- * `default`, if that is open to it; else one that has to log in. */
+/* Resets the login to that of a client that has sent no password: the user that its certificate
+ * names; else `default`, if that is open to it; else unauthenticated. */
 void client_begin_login(struct client *client);
 /* Ends the delay of all connections that were delayed until `until_ns` or earlier. */
 void clients_release_delayed(struct clients *clients, uint64_t until_ns);
 
 /* -- user_changes.c ----------------------------------------------------------------------------------- */
 
-/* A follower hears late that a right was taken away. So a request that no store sees stays in the
- * input until this node has applied all that was acknowledged before it. Then it is parsed again,
- * and judged by the users as they are. */
+/* A follower learns late that a permission was revoked. So a request that the store never checks
+ * stays in the input until this node has applied all that was acknowledged before it (a ReadIndex).
+ * Then it is parsed again, and checked against the current users. */
 enum users_need {
     USERS_NOT_NEEDED,
-    USERS_WANTED, /* where no leader answers, the users will do that this node knows */
-    USERS_NEEDED, /* there, the request is refused */
+    USERS_WANTED, /* without a leader, the users that this node knows will do */
+    USERS_NEEDED, /* without a leader, the request is refused */
 };
-/* Whether the client's requests have to wait for that. */
+/* Whether the client's ACL could have been changed without this node knowing yet. */
 bool client_acl_may_be_stale(const struct client *client);
 /* Whether its certificate names no user, and its requests cannot say so to the leader: this node has
  * not applied feature level 5. It may be far behind, and know none of the users. */
 bool client_is_unproven_guest(const struct client *client);
-/* Whether the request may be carried out now. If not, `step` is set: STEP_DONE if it is refused. */
+/* Whether the request may be executed now. If not, `step` is set: STEP_DONE if it is refused. */
 bool client_await_users(struct client *client, enum users_need need, enum step *step);
-/* Takes the owner's answer to the question. `refusal`: NULL, or why there is none. */
+/* Completes the read that client_await_users() has started. `refusal`: NULL, or why it failed. */
 void client_on_users_known(struct client *client, const struct reply *refusal);
 
 /* -- acl_log.c --------------------------------------------------------------------------------- */
@@ -309,7 +312,7 @@ struct input_budget {
 
 /* Passes the request to the owner. */
 enum step input_offer(struct client *client, const struct request *request);
-/* The same without any check, for a question of this layer. */
+/* Like input_offer(), but without any check: for this layer's own requests. */
 enum step input_ask(struct client *client, const struct request *request);
 /* Whether this layer may answer the request itself now. If false, requests are pending that it must
  * not overtake, and it is offered again later. */
@@ -318,6 +321,6 @@ bool input_may_answer(struct client *client);
 /* Receives and parses within `budget`, and subtracts what it has used. Returns what the connection
  * waits for: STEP_WAITS, STEP_NEXT_TURN, STEP_STARVES or STEP_HELD. */
 enum step input_run(struct client *client, struct input_budget *budget);
-/* Whether the client waits for an element, and input_run() would read what it has sent since. */
+/* Whether the client is blocked, and input_run() would read what it has sent since. */
 bool input_may_read_ahead(const struct client *client);
 void input_release(struct client *client);

@@ -11,7 +11,7 @@
 /* Less is copied in a few microseconds, and the budget of a turn limits how often. */
 #define ENCODE_SHORT_BYTES 16384u
 
-/* The same breath, for the checks of calls and commands. */
+/* The steps' callback, in the form that the checks of ops and records in kv/ take. */
 static inline struct kv_breath breath_of(const struct steps *steps)
 {
     return steps == NULL ? (struct kv_breath){ 0 }
@@ -28,7 +28,7 @@ static inline void encode_op(const struct kv_op *op, uint8_t *bytes, struct step
         encode_long_op(op, bytes, steps);
 }
 
-/* The call as an argument of another one. */
+/* Encodes an op as an argument of another one, such as KV_OP_MULTI. */
 static inline void encode_inner_op(const struct kv_op *op, uint8_t *bytes, struct steps *steps)
 {
     bytes_store(bytes, 4, kv_op_size(op));

@@ -104,7 +104,7 @@ enum forward_codec_status forward_codec_decode_request(const uint8_t *bytes, siz
                : FORWARD_CODEC_BROKEN;
 }
 
-/* -- Answers ----------------------------------------------------------------------------------- */
+/* -- Replies ----------------------------------------------------------------------------------- */
 
 void forward_codec_encode_element(const struct forward_codec_element *element, uint8_t *head,
                                   struct kv_reply *bytes)

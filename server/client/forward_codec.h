@@ -1,22 +1,22 @@
-/* Requests that a node forwards for its clients, and the answers: the content of a stream between
- * two nodes (server/peer/channel.h). Pure functions over bytes. The numbers of enum reply_error and
- * kv_reply_type are sent too.
+/* Requests that a node forwards for its clients, and the replies: the content of a forward channel
+ * between two nodes (server/peer/channel.h). Pure functions over bytes. The numbers of enum
+ * reply_error and kv_reply_type are sent too.
  *
- *     request                                    piece of an answer
+ *     request                                    element of a reply
  *     0      4    size, this header included      0      1    kind: enum forward_codec_kind
- *     4      1    15 call, 17 index, 18 script    1      1    type of the piece; 8: an error
+ *     4      1    15 op, 17 ReadIndex, 18 script  1      1    type of the element; 8: an error
  *     5      1    2: it may be held; else 0       2      1    error
- *     6      2    0; reserved for a database      3      1    form of the piece: enum kv_form
- *     8      4    size of the call                4      4    size of the bytes after the header
- *     12     4    mark of rights (acl.h)       8      8    number
+ *     6      2    0; reserved for a database      3      1    form of the element: enum kv_form
+ *     8      4    size of the op                  4      4    size of the bytes after the header
+ *     12     4    ACL hash (auth/acl.h)           8      8    number
  *     16     12   0; reserved for an identity     16     8    0
- *     28     4    the mark's proof; 0 below       24     …    bytes, or an error text with its NUL
+ *     28     4    the ACL hash's proof; 0 below   24     …    bytes, or an error text with its NUL
  *                 feature level 5
- *     32     …    the call (kv/op/op.h)
+ *     32     …    the op (kv/op/op.h)
  *
- * A request for an index has the term of the asking node at offset 16, in 8 bytes; 0: unknown.
- * Numbers are little-endian. Answers come in the order of the requests. The last piece of each
- * answer is FORWARD_CODEC_END or an error. */
+ * A ReadIndex request has the term of the asking node at offset 16, in 8 bytes; 0: unknown. Numbers
+ * are little-endian. Replies come in the order of the requests. The last element of each reply is
+ * FORWARD_CODEC_END or an error. */
 #pragma once
 
 #include "kv/op/op.h"
@@ -31,8 +31,8 @@ struct forward_codec_request {
     uint8_t type;
     bool may_be_held;
     uint64_t acl_hash;
-    uint64_t term;          /* of a request for an index */
-    const struct kv_op *op; /* of any other; borrowed */
+    uint64_t term;          /* of a ReadIndex request */
+    const struct kv_op *op; /* of any other request; borrowed */
     size_t size;
 };
 struct forward_codec_request forward_codec_make_request(const struct request *request);
@@ -45,13 +45,13 @@ enum forward_codec_status { FORWARD_CODEC_NEED_MORE, FORWARD_CODEC_WHOLE, FORWAR
 enum forward_codec_status forward_codec_decode_request(const uint8_t *bytes, size_t size,
                                                        struct request *request, size_t *size_needed,
                                                        const struct steps *steps);
-/* The same for a request that this node has encoded. */
+/* Decodes, without checks, a request that this node has encoded. */
 void forward_codec_read_request(const uint8_t *bytes, struct request *request);
 
 enum forward_codec_kind {
-    FORWARD_CODEC_ELEMENT, /* `answer`; more pieces follow */
-    FORWARD_CODEC_END,     /* no more pieces */
-    FORWARD_CODEC_REPLY,   /* the whole answer is `reply`, an error */
+    FORWARD_CODEC_ELEMENT, /* one element, in `answer`; more follow */
+    FORWARD_CODEC_END,     /* the reply is complete */
+    FORWARD_CODEC_REPLY,   /* the whole reply is `reply`, an error */
 };
 
 struct forward_codec_element {

@@ -9,7 +9,7 @@
 struct client;
 struct clients;
 
-/* Of all connections of a node. Each may keep a whole collection in memory that the store has lost. */
+/* The limit for all connections of a node: each may keep a whole deleted collection in memory. */
 #define CLIENTS_FROZEN_MAX 8
 
 const struct kv_frozen *client_frozen(const struct client *client); /* NULL: none */

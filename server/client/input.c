@@ -25,7 +25,7 @@
 #define LARGE_INPUT_SIZE (1u << 20)
 #define VALUE_REPLY_OVERHEAD 64u  /* the header and line end of a value's reply */
 #define PRESSURE_READ_BYTES 2048u /* size of one read when more than half of the memory is in use */
-#define AHEAD_BYTES_MAX (4u << 20) /* are read behind a request that waits */
+#define AHEAD_BYTES_MAX (4u << 20) /* bytes that are read ahead while a client is blocked */
 
 static size_t leftover_size(const struct client *client)
 {
@@ -42,7 +42,7 @@ static uint64_t reply_cost(const struct client *client, struct request *request)
     bool is_op = request->type == REQUEST_OP ||
                  (request->type == REQUEST_WAIT && !kv_op_is_write(&request->op));
     if ((!is_op && request->type != REQUEST_SCRIPT) ||
-        (is_op && kv_record_type_of(&request->op) != KV_RECORD_OP)) /* the answer is one line */
+        (is_op && kv_record_type_of(&request->op) != KV_RECORD_OP)) /* the reply is one line */
         return 0;
     if (clients->owner.value_size == NULL)
         return clients->limits.value_bytes + VALUE_REPLY_OVERHEAD;
@@ -53,10 +53,10 @@ static uint64_t reply_cost(const struct client *client, struct request *request)
            VALUE_REPLY_OVERHEAD + (is_long_read ? request->op.arguments_size : 0);
 }
 
-/* Whether there is room for the reply to a read. The replies of pending reads must fit the limit of
- * the connection, the memory for all connections, and the limit of a turn, since all reads of a
- * round are answered in one turn. A single read is always admitted, even if its value exceeds this
- * node's limits. */
+/* Whether there is memory for the reply to a read. The replies of pending reads must fit the
+ * limit of the connection, the memory for all connections, and the limit of a turn, since all
+ * reads of a round are answered in one turn. A single read is always admitted, even if its value
+ * exceeds this node's limits. */
 static enum step admit_read(const struct client *client, uint64_t cost)
 {
     const struct clients *clients = client->clients;
@@ -157,7 +157,8 @@ static enum step hand_over(struct client *client, const struct request *request,
     return STEP_DONE;
 }
 
-/* Not the questions of SUBSCRIBE and WATCH, whose answers the client does not see. */
+/* Whether a request reads or writes keys. The internal reads of SUBSCRIBE and WATCH, whose replies
+ * the client does not see, do not count. */
 static bool is_about_keys(const struct request *request)
 {
     if (request->type != REQUEST_OP)
@@ -165,8 +166,9 @@ static bool is_about_keys(const struct request *request)
     return request->op.opcode != KV_OP_LITERAL && request->op.opcode != KV_OP_WATCH;
 }
 
-/* Requests that the node carries out by itself. Snapshots are what an operator saves of a cluster that
- * has lost its majority. */
+/* Whether a request must wait for current ACL users: those that the node executes without the store
+ * do. A snapshot goes ahead without a leader, since an operator needs it when a cluster has lost
+ * its majority. */
 static enum users_need need_of(const struct client *client, const struct request *request)
 {
     const bool is_snapshot =
@@ -305,7 +307,7 @@ static enum step parse_text(struct client *client, const uint8_t *bytes, size_t 
     return step;
 }
 
-/* Parses a request that another node passes on for its clients. That node has checked it. */
+/* Parses a request that another node forwards for its clients. That node has checked it. */
 static enum step parse_forwarded(struct client *client, const uint8_t *bytes, size_t size,
                                  size_t *used)
 {
@@ -418,7 +420,7 @@ static enum step parse_all(struct client *client, const uint8_t *bytes, size_t s
             step = parse_one(client, bytes + *used, size - *used, &step_used);
         *used += step_used;
         budget->requests -= step == STEP_DONE;
-        if (client->clients->has_read_much) /* no reserved room stops the next one */
+        if (client->clients->has_read_much) /* it reserved no memory that would stop the next one */
             budget->requests = 0;
         client->clients->has_read_much = false;
         if (step == STEP_DONE)
@@ -657,8 +659,9 @@ bool input_may_read_ahead(const struct client *client)
            clients_memory(clients) + client->input_capacity < clients->memory_max / 2;
 }
 
-/* The end of a connection arrives only behind all that was sent before. So what follows a request that
- * waits must leave the socket, or an element would be given to a client that has gone. */
+/* Reads on while a client is blocked. A disconnect arrives only after all that was sent before it,
+ * so pipelined requests must leave the socket, or an element could be popped for a client that has
+ * gone. */
 static enum step read_ahead(struct client *client, struct input_budget *budget)
 {
     const size_t size = leftover_size(client);

@@ -37,7 +37,8 @@ bool output_fill(struct output *output, const void *bytes, size_t size);
 size_t output_growth(const struct output *output, size_t size);
 /* Appends a copy of the bytes. Returns false, and adds nothing, if out of memory. */
 bool output_append(struct output *output, struct output_pool *pool, const void *bytes, size_t size);
-/* The same without a copy. The bytes are in `shared`, which is held until they are sent. */
+/* Like output_append(), without a copy. The bytes are in `shared`, which is referenced until they
+ * are sent. */
 bool output_lend(struct output *output, struct output_pool *pool, const uint8_t *bytes, size_t size,
                  struct shared *shared);
 /* Gets the front of the queue for one vectored write. Returns the number of parts. */

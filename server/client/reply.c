@@ -148,14 +148,15 @@ static void put_element(struct client *client, const struct forward_codec_elemen
         client_put_bytes(client, &bytes);
 }
 
-/* Only the order tells a client which answer is whose. After one that is missing, cut short or
- * double, it would take each for that of another request. */
+/* A client matches replies to requests by their order alone. After one that is missing, cut short
+ * or sent twice, it would take each for that of another request. */
 static void close_unanswered(struct client *client)
 {
     client_close_later(client, "a request has no whole answer: please report this bug", NULL);
 }
 
-/* Ends an answer in pieces. The node that gets them by a stream checks them for its client. */
+/* Ends a reply that was sent element by element. One on a forward channel is checked by the node
+ * that gets it. */
 static void end_elements(struct client *client, bool noreply)
 {
     struct clients *clients = client->clients;
@@ -178,7 +179,7 @@ static void end_elements(struct client *client, bool noreply)
     }
 }
 
-/* `reply` NULL: the answer was told in pieces. */
+/* `reply` NULL: it was sent element by element. */
 static void end_reply(struct client *client, bool noreply, const struct reply *reply)
 {
     if (client->users_known == USERS_ASKED)
@@ -223,7 +224,7 @@ static bool fits(const struct client *client, const struct kv_reply *answer)
     return answer->size + OUTPUT_MARGIN <= client->clients->memory_max;
 }
 
-/* Collects all pieces of an answer before it is sent. A reply of the text protocol begins with
+/* Collects all elements of a reply before it is sent. A reply of the text protocol begins with
  * facts that may come last. */
 static void collect(void *context, const struct kv_reply *answer)
 {
@@ -234,7 +235,7 @@ static void collect(void *context, const struct kv_reply *answer)
         clients->elements[clients->element_count++] = fits(client, answer) ? *answer : too_large;
 }
 
-/* How many answers the piece announces as its parts. */
+/* How many nested elements this one announces. */
 static uint64_t parts_of(const struct kv_reply *answer)
 {
     switch (answer->type) {

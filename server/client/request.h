@@ -1,11 +1,11 @@
 /* Requests and replies: the form that is common to all client protocols.
  *
- * A request about keys is a call to the store (kv/op/op.h), and the store answers it in pieces. All
- * other requests, and calls that are refused, are answered with one struct reply.
+ * A request about keys is an op (kv/op/op.h), to which the store replies element by element. All
+ * other requests, and ops that are refused, get one struct reply.
  *
- * To add a command about keys to the text protocol, add a row in `parse.c`, and the printing of its
- * answer. To add another command, add its type as the last one here, the command in `parse.c` or
- * `admin.c` and in the text of `unknown_command` in `parse.c`, and a row in the table in
+ * To add a command about keys to the text protocol, add a row in `text/parse.c`, and its reply in
+ * `text/print.c`. To add another command, add its type as the last one here, the command in
+ * `text/parse.c` or `text/admin.c` and in the text of `unknown_command`, and a row in the table in
  * `server/node/requests/dispatch.c`. */
 #pragma once
 
@@ -16,7 +16,7 @@
 #include "kv/op/op.h"
 
 enum request_type {
-    REQUEST_OP, /* a call to the store: `call` */
+    REQUEST_OP, /* `op`, for the store */
     REQUEST_STATUS,
     REQUEST_VERSION,
     REQUEST_SNAPSHOT, /* saves this node's store to its disk */
@@ -29,11 +29,11 @@ enum request_type {
     REQUEST_TRANSFER,       /* of the leadership; id: the new leader */
     REQUEST_SNAPSHOT_SAVE,  /* name */
     REQUEST_AUTH,           /* never passed to the owner */
-    /* From another node: up to which index must its store have applied before it may read? */
+    /* ReadIndex, from another node: up to which index must it apply before it may read? */
     REQUEST_INDEX,
-    REQUEST_SCRIPT,  /* `call`: scripts, and calls between them (script_op.h) */
-    REQUEST_SCRIPTS, /* `call`: a question about the scripts that this node knows (script_op.h) */
-    REQUEST_WAIT,    /* `call`, as soon as it has something to take */
+    REQUEST_SCRIPT,  /* `op`: a script, or a transaction with scripts (script_op.h) */
+    REQUEST_SCRIPTS, /* `op`: SCRIPT LOAD, EXISTS or FLUSH (script_op.h) */
+    REQUEST_WAIT,    /* `op`, blocking until there is something to take */
 };
 
 #define REQUEST_HOST_SIZE_MAX 253
@@ -45,13 +45,13 @@ struct request {
     /* The client gets no reply, so the request waits while the node is busy, and is not refused. */
     bool may_be_held;
 
-    /* A read whose answer says what this node has applied, so no other one may answer it. */
+    /* A read whose point is that this node has caught up, so it must not be forwarded. */
     bool is_for_this_node;
-    bool freezes;        /* RAFTKV.FREEZE, whose call is a TYPE (frozen.h) */
+    bool freezes;        /* RAFTKV.FREEZE, whose op is a TYPE (frozen.h) */
     bool is_frozen;      /* it reads what the client has frozen */
     struct kv_op op;     /* its arguments are valid only during on_request() */
-    struct kv_cost cost; /* of the call; `told` is 0 if it is not known (client.h, value_size) */
-    /* The mark of the rights by which the client's node has allowed it (auth/acl.h). */
+    struct kv_cost cost; /* of the op; all 0 if it is not known (client.h, value_size) */
+    /* Identifies the ACL by which the client's node has allowed it (auth/acl.h). */
     uint64_t acl_hash;
     uint64_t term;    /* INDEX: the term of the node that asks; 0: unknown */
     uint64_t wait_ms; /* WAIT: at most so long; 0: for ever */
@@ -98,7 +98,7 @@ enum reply_type {
     /* `version`. Snapshots: the index that they cover; member …: the index of its log entry. */
     REPLY_STORED,
     REPLY_DONE, /* transfer, auth */
-    /* The store's answer about one key, for the text protocol: see text_reply_of(). */
+    /* The store's reply about one key, for the text protocol: see text_reply_of(). */
     REPLY_DELETED,
     REPLY_VALUE,   /* get: `value` */
     REPLY_META,    /* getm: `value`, `version`, `ttl_ms` */

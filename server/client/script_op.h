@@ -1,11 +1,11 @@
-/* Scripts as requests: encoded like calls to the store (kv/op/op.h), with opcodes that no log ever
+/* Scripts as requests: encoded like ops of the store (kv/op/op.h), with opcodes that no log ever
  * holds.
  *
  *     RUN         source key… argument…; number of keys; READS_ONLY
  *     RUN_KNOWN   hash key… argument…; the same
  *
- * A transaction with scripts is a KV_OP_MULTI that has them among its calls. Requests about
- * the scripts that a node knows are:
+ * A transaction with scripts is a KV_OP_MULTI that has them among its ops. Requests about the
+ * scripts that a node knows are:
  *
  *     LOAD        source
  *     EXISTS      hash…
@@ -27,7 +27,7 @@ enum script_opcode {
 };
 #define SCRIPT_READS_ONLY 0x0001u
 
-/* The answer to a write behind a long script. */
+/* The error for a write that waits for a long script. */
 #define SCRIPT_BUSY "BUSY a script has run for more than 5 s: try again later, or use SCRIPT KILL"
 
 static inline bool script_is_kill(const struct request *request)

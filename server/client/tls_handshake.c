@@ -6,10 +6,10 @@
 
 #define TURN_NS 2000000u
 #define QUIET_NS 100000u         /* if the rest of a turn takes less, there is no other work */
-#define MEMORY_BYTES (24u << 10) /* that one takes */
+#define MEMORY_BYTES (24u << 10) /* the memory of one TLS connection */
 
-/* An idle connection keeps its memory, and no room can be made of that. So all that speak TLS have up
- * to half of it. */
+/* An idle TLS connection keeps its memory, and none of that can be freed for others. So together
+ * they get at most half of the limit. */
 static bool has_memory(struct clients *clients, const struct client *client)
 {
     return clients->tls_memory + MEMORY_BYTES <= clients->memory_max / 2 &&

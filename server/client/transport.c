@@ -181,7 +181,7 @@ struct client *clients_open(struct clients *clients, const struct clients_stream
     made->ways = *stream;
     client->stream = made;
     client->has_protocol = client->is_trusted = true;
-    client->acl = NULL; /* each request has a mark of its own */
+    client->acl = NULL; /* each request carries its own ACL hash */
     return client;
 }
 

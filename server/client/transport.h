@@ -11,7 +11,7 @@
 
 struct client;
 
-/* Where a stream sends its answers. */
+/* Where a stream sends its replies. */
 struct clients_stream {
     void *context;
     uint32_t node; /* the other node */
@@ -31,7 +31,7 @@ struct stream {
 
 struct encryption {
     struct tls *tls;
-    size_t unsent, memory; /* as counted in those of all clients */
+    size_t unsent, memory; /* its share of the totals in struct clients */
     bool is_handshaking;   /* the handshake is not over */
 };
 
@@ -42,14 +42,14 @@ void transport_shutdown(struct client *client);
 /* Tells an encrypted client that nothing more will come. Call it before transport_shutdown(), and
  * again if it returns false: the socket takes it later. */
 bool transport_end(struct client *client);
-/* Whether an encrypted client has said that nothing more will come, while it is not read. Then it waits
- * for the same from us, and its socket tells nothing. Only for one that is readable, and stays so. */
+/* Whether an encrypted client has sent close_notify while it is not being read. It then waits for
+ * ours, and its socket reports nothing. Only for a connection that is readable, and stays so. */
 bool transport_has_ended(struct client *client);
 /* Whether its TLS handshake is not over. */
 bool transport_is_handshaking(const struct client *client);
 /* Whether encrypted bytes wait for the socket. */
 bool transport_has_unsent(const struct client *client);
-/* It will be closed at the end of the turn, so what it holds counts no more. */
+/* The connection will be closed at the end of the turn, so its memory no longer counts. */
 void transport_give_up(struct client *client);
 size_t transport_unacknowledged(const struct client *client);
 /* Closes the socket, or ends the stream. */

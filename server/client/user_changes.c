@@ -1,4 +1,4 @@
-/* What a change of users means for the connections that there are. */
+/* Applies changes of ACL users to the open connections. */
 #include <stdio.h>
 #include <string.h>
 
@@ -9,7 +9,8 @@ static uint32_t hash_of(const struct acl *acl)
     return acl == NULL ? ACL_HASH_OPEN : acl->hash;
 }
 
-/* Before there can be users, requests have no mark. Nodes of the previous release refuse a proof. */
+/* Below the feature level that has users, requests carry no ACL hash. Below level 5 they carry no
+ * proof, which nodes of the previous release would refuse. */
 uint64_t client_acl_hash(const struct client *client)
 {
     const uint32_t level = client->clients->level;
@@ -31,7 +32,7 @@ bool clients_have_acl(const struct clients *clients, uint64_t hash, const struct
 
 /* -- Changes that this node may not know yet --------------------------------------------------- */
 
-/* A cluster without users is spared the question. */
+/* In a cluster without users, no ReadIndex is needed for this. */
 bool client_acl_may_be_stale(const struct client *client)
 {
     return client->clients->users.count > 0 && client->acl != &acl_of_password_file;
@@ -42,7 +43,8 @@ bool client_is_unproven_guest(const struct client *client)
     return client->proof == ACL_PROOF_GUEST && client->clients->level < ENTRY_LEVEL_0_3;
 }
 
-/* A read that says nothing. */
+/* Starts a linearizable read without a result. When it completes, this node has applied every
+ * acknowledged change of users. */
 static enum step ask(struct client *client)
 {
     const struct kv_argument nothing = { (const uint8_t *)"", 0 };
@@ -96,7 +98,7 @@ bool client_await_users(struct client *client, enum users_need need, enum step *
 
 /* -- Changes that it has applied --------------------------------------------------------------- */
 
-/* If the client waits for an element, that goes to somebody else. */
+/* A blocked client is unblocked at once, so that the next element goes to another one. */
 static void close_at_once(struct client *client, const char *why)
 {
     client_close_later(client, why, NULL);
@@ -104,9 +106,9 @@ static void close_at_once(struct client *client, const char *why)
         client->clients->owner.on_unblock(client->clients->owner.context, client, CLIENT_HAS_LEFT);
 }
 
-/* Who may no longer log in is logged out. Who waits for an element or a message may have lost the
- * right to it: the client asks again, if it may. Between MULTI and EXEC stand commands that nobody
- * would check again. */
+/* The client's user has lost a permission. If it may no longer log in, the connection ends. A
+ * blocked client, or a subscriber that has lost a channel, is closed and can ask again. An open
+ * MULTI is aborted, since its queued commands would not be checked again. */
 static void on_acl_change(struct client *client)
 {
     if (client->acl == &acl_of_nobody) {
@@ -122,8 +124,9 @@ static void on_acl_change(struct client *client)
         close_at_once(client, "the rights of its user have changed");
 }
 
-/* Who is in by a password that is none any more is logged out too: perhaps it was given to a node
- * that did not know of the change yet. So is who needed none. */
+/* The client's ACL after a change of users. It is logged out if its password is no longer valid (it
+ * may have logged in at a node that had not applied the change yet), or if it needed none and now
+ * would. */
 static const struct acl *find_acl(const struct client *client)
 {
     const struct users *users = &client->clients->users;

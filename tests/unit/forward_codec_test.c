@@ -282,7 +282,7 @@ END_TEST
 
 int main(void)
 {
-    Suite *suite = suite_create("relay");
+    Suite *suite = suite_create("forward_codec");
     TCase *tcase = tcase_create("relay");
 
     tcase_add_loop_test(tcase, a_request_arrives_wherever_it_is_cut, 0, REQUEST_COUNT);

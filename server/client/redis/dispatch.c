@@ -88,8 +88,8 @@ static enum step refuse_exec(struct client *client, const char *error)
     return STEP_DONE;
 }
 
-/* Whatever the reason, the client takes itself to be in that database. Libraries also select the one
- * that they are in. */
+/* Refuses a SELECT. Whatever the reason, the client will assume that it is in that database, so
+ * later commands are refused too, unless it has selected the one it is in, as libraries do. */
 static enum step refuse_select(struct client *client, const struct command_input *input,
                                const char *error)
 {
@@ -109,7 +109,8 @@ static const char *why_not_here(const struct client *client, const struct comman
                                 struct command_scratch *scratch)
 {
     const struct session *session = client->session;
-    /* MULTI too: or SELECT 0 behind it would let the rest run on its own. */
+    /* Allow MULTI: if it were refused, commands after a queued SELECT 0 would run outside the
+     * transaction. */
     bool is_harmless = (command->flags & COMMAND_NO_AUTH) != 0 ||
                        command->answer == session_select || command->answer == session_multi ||
                        command->answer == session_discard;
@@ -129,8 +130,8 @@ static const char *why_not_here(const struct client *client, const struct comman
     return NULL;
 }
 
-/* Handles a command between MULTI and EXEC. If its arguments are wrong, EXEC answers with the error
- * in the command's place. */
+/* Handles a command between MULTI and EXEC. If its arguments are wrong, EXEC replies with the
+ * error in the command's place. */
 static enum step collect(struct client *client, const struct command *command,
                          struct command_input *input)
 {

@@ -13,7 +13,7 @@ void session_put_reply(struct client *client, const struct reply *reply)
     bool is_muted = session->is_muted;
     session->is_muted = false;
     session->is_watch_refused |= session->asked.count > 0 && session->on_reply == NULL;
-    session->asked.count = 0; /* the answer will not arrive */
+    session->asked.count = 0; /* the reply will not arrive */
     if (is_muted)
         return;
     if (reply->type == REPLY_STATUS) {
@@ -31,7 +31,7 @@ void session_put_reply(struct client *client, const struct reply *reply)
     session_put(client, printed.head, printed.head_size);
 }
 
-/* The store's own limits. Its answer does not say to which command it belongs. */
+/* Logs that a limit of the store was hit. Its reply does not say for which command. */
 static void note_limit(const struct client *client, enum kv_error error)
 {
     static const struct {

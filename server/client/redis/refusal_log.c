@@ -23,7 +23,7 @@ static void add_word(char name[REFUSALS_NAME_SIZE], const struct kv_argument *wo
     name[size] = '\0';
 }
 
-/* Returns false if it was logged before, or there is no more room. */
+/* Remembers a refusal. Returns false if it was logged before, or the table is full. */
 static bool is_news(struct refusals *refusals, const struct refusal *refusal)
 {
     for (uint32_t i = 0; i < refusals->count; i++)
@@ -74,7 +74,7 @@ void session_note_limit(const struct client *client, const struct kv_argument *n
     note(client, &refusal, error);
 }
 
-/* Requests of other nodes come without their words. */
+/* The command name for an op, since forwarded requests come without their original arguments. */
 static const char *name_of(const struct kv_op *op)
 {
     const uint8_t place = kv_opcode_place((uint32_t)op->opcode);

@@ -27,7 +27,7 @@ static void add(struct resp_printed *printed, const void *bytes, size_t size)
     printed->head_size += size;
 }
 
-/* Short bytes go out with their header: one piece costs a third of three. */
+/* A short value is copied into its header: one write to the output costs a third of three. */
 void session_print(struct client *client, const struct kv_reply *answer)
 {
     struct resp_printed printed;

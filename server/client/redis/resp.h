@@ -1,5 +1,5 @@
 /* RESP, the protocol of Redis clients, versions 2 and 3: splits requests into arguments, and prints
- * answers. Pure functions over bytes. The meaning of commands is in lookup.h.
+ * replies. Pure functions over bytes. The meaning of commands is in lookup.h.
  *
  * A request is an array of bulk strings, or a line of words ("inline": `PING\r\n`), quoted as in
  * Redis. The result does not depend on how the stream is divided into pieces. The work is linear in
@@ -7,8 +7,8 @@
  * incomplete request is already checked.
  *
  * After a protocol error, the start of the next request is unknown, so the connection ends with
- * Redis's error message. A request that is only too large is refused as soon as that shows, and its
- * rest is skipped without being kept. */
+ * Redis's error message. A request that is only too large is refused as soon as that shows, and
+ * its rest is skipped without being kept. */
 #pragma once
 
 #include <stdbool.h>
@@ -28,8 +28,8 @@ enum resp_status {
     RESP_NEED_MORE, /* call again with at least `need` bytes */
     RESP_REQUEST,   /* complete, with `used` bytes: call resp_arguments() */
     RESP_SKIPPED,   /* `used` bytes that mean nothing, such as an empty request */
-    RESP_TOO_LONG,  /* an argument is. After `used` bytes, call resp_skip() with `rest` */
-    RESP_TOO_LARGE, /* the request is; the same */
+    RESP_TOO_LONG,  /* an argument is too long: after `used` bytes, call resp_skip() */
+    RESP_TOO_LARGE, /* the request is too large: continue as for RESP_TOO_LONG */
     RESP_FATAL,     /* `text` is the error; close the connection */
 };
 
@@ -94,7 +94,7 @@ uint32_t resp_arguments(uint8_t *bytes, const struct resp_parsed *parsed,
 
 enum resp_version { RESP_2 = 2, RESP_3 = 3 };
 
-/* One piece of an answer: its header, followed, if `has_bytes`, by the answer's bytes and
+/* One element of a reply: its header, followed, if `has_bytes`, by the element's bytes and
  * "\r\n". */
 #define RESP_HEAD_MAX 512 /* longer texts are cut off */
 struct resp_printed {

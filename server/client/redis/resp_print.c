@@ -1,4 +1,4 @@
-/* Prints answers as RESP, with Redis's error codes. */
+/* Prints replies as RESP, with Redis's error codes. */
 #include <inttypes.h>
 #include <stdarg.h>
 #include <stdio.h>
@@ -19,8 +19,8 @@ __attribute__((format(printf, 2, 3))) static void put(struct resp_printed *print
     printed->head_size = size < (int)sizeof printed->head ? (size_t)size : sizeof printed->head - 1;
 }
 
-/* put_words() and put_number() print nearly all answers. snprintf() would take longer than
- * everything else in the answer. */
+/* put_words() and put_number() print nearly all replies. snprintf() would take longer than
+ * everything else in the reply. */
 static void put_words(struct resp_printed *printed, const char *words)
 {
     printed->has_bytes = false;

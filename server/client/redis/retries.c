@@ -36,7 +36,8 @@ static void close_soon(struct client *client)
         look_later(client, 0);
 }
 
-/* One that was refused nothing may stay if a leader is back by now. */
+/* Checks a connection that is to be closed. It may stay if it was refused nothing and a leader is
+ * back. */
 static void look(struct client *client)
 {
     struct retries *retries = &client->session->retries;
@@ -87,7 +88,7 @@ void clients_set_leaderless(struct clients *clients, const char *why)
 
 /* -- The writes of a pipeline ------------------------------------------------------------------ */
 
-/* One without a reply does not count: no library repeats it, or hears that it was refused. */
+/* A write without a reply does not count: no library repeats it, or learns that it was refused. */
 static bool is_write(const struct request *request)
 {
     const bool is_op = request->type == REQUEST_OP || request->type == REQUEST_WAIT;
@@ -170,7 +171,8 @@ void retries_on_tryagain(struct client *client)
     refuse_writes(client, REPLY_BUSY);
 }
 
-/* These are handled only while nothing else is pending, so the error is theirs. */
+/* Whether the current command is PING, AUTH or HELLO. These run only while nothing else is pending,
+ * so the error is theirs. */
 static bool is_greeting(const struct session *session)
 {
     const char *name = session->input != NULL ? session->last->name : "";

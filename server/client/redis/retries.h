@@ -38,12 +38,12 @@ struct clients;
 #define RETRIES_LOOK_NS 100000000u /* between two looks at a connection that is to be closed */
 #define RETRIES_LOOKS_MAX 50       /* then it is closed, even if its client never pauses */
 
-/* Of one connection. */
+/* The retry state of one connection. */
 struct retries {
     uint32_t until_write; /* the number of pending requests up to the last write among them */
     bool has_written;     /* the owner has taken a write of the current pipeline */
     bool is_lone_pop; /* the request is a blocking pop, with no write before it in its pipeline */
-    bool is_refusing; /* it was refused something with `refusal`, and so are its writes */
+    bool is_refusing; /* after an error `refusal`, all its writes get the same */
     enum reply_error refusal;
 
     struct list_link in_leaving; /* it is to be closed; ordered by `look_ns` */

@@ -1,12 +1,12 @@
 /* The session of a connection that speaks RESP: its settings, its transaction, and the keys that it
  * watches. input.c passes requests to this layer, which turns them into requests for the node.
  * Requests about the connection, or about the server without its store, are answered here
- * (connection.c).
+ * (commands/).
  *
- * WATCH asks the node for the versions of keys, and EXEC sends them with the commands. So the check
- * whether a key has changed is made where the commands are applied, even if the leader has
- * changed. Applications do not expect WATCH to fail, and some libraries hide its error. So after a
- * refused WATCH, EXEC runs nothing. */
+ * WATCH asks the node for the versions of keys, and EXEC sends them with the commands. So the
+ * check whether a key has changed is made where the commands are applied, even if the leader has
+ * changed. Applications do not expect WATCH to fail, and some libraries hide its error. So after
+ * a refused WATCH, EXEC runs nothing. */
 #pragma once
 
 #include "server/base/buffer.h"
@@ -23,7 +23,7 @@ struct client;
 
 enum subscription_kind { OF_CHANNELS, OF_PATTERNS, OF_SHARDS, SUBSCRIPTION_KINDS };
 
-/* Encoded arguments for a later call. */
+/* Encoded arguments for a later op. */
 struct session_list {
     uint8_t *bytes;
     size_t size, capacity;
@@ -39,28 +39,29 @@ struct session {
     size_t whole; /* minimum size of the current request, so that it is read at once */
     bool
         select_failed; /* SELECT has failed, and the client has not yet selected another database */
-    bool select_failed_before; /* between MULTI and EXEC: it was so before */
+    bool select_failed_before; /* between MULTI and EXEC: SELECT had failed before MULTI */
     uint32_t database;
     uint32_t queued_database; /* between MULTI and EXEC: the database of the next command */
     bool is_in_multi;
     bool is_aborted;            /* a command between MULTI and EXEC was refused */
-    bool is_watch_refused;      /* the next EXEC answers as if a watched key had changed */
-    bool has_script;            /* between MULTI and EXEC */
+    bool is_watch_refused;      /* the next EXEC replies as if a watched key had changed */
+    bool has_script;            /* the queued commands include a script */
     uint64_t *memory;           /* counter for the memory of these lists, shared by all clients */
-    struct session_list queued; /* calls */
-    struct session_list own;    /* commands that this layer answers, with encoded arguments */
-    /* Their answers, from EXEC on. An empty answer: the command runs when its place is reached. */
+    struct session_list queued; /* the ops since MULTI */
+    struct session_list own;    /* queued commands that need no store, with encoded arguments */
+    /* The replies to `own`, from EXEC on. An empty one: the command runs when its placeholder is
+     * reached. */
     struct session_list replies;
-    size_t own_offset, replies_offset; /* the next ones, while the transaction's answer arrives */
-    size_t replies_size;               /* size of all these answers */
-    struct buffer *aside;        /* where answers are collected; NULL: they go to the client */
-    struct session_list watched; /* keys, each followed by its version */
-    /* The arguments of WATCH or SUBSCRIBE, while the node's answer to it is awaited. */
+    size_t own_offset, replies_offset; /* the next of each, while EXEC's reply arrives */
+    size_t replies_size;               /* the size of all these replies */
+    struct buffer *aside;              /* collects replies; NULL: they go to the client */
+    struct session_list watched;       /* keys, each followed by its version */
+    /* The arguments of WATCH or SUBSCRIBE, while the node's reply to it is awaited. */
     struct session_list asked;
     size_t asked_offset;                     /* the next key whose version arrives */
-    void (*on_reply)(struct client *client); /* what to do then; NULL: WATCH */
+    void (*on_reply)(struct client *client); /* runs when that reply is complete; NULL: WATCH */
     enum subscription_kind subscribes_to;    /* SUBSCRIBE: the kind of channels */
-    bool is_muted; /* the node's next answer is for this layer, not for the client */
+    bool is_muted; /* the node's next reply is for this layer, not for the client */
     struct list_link subscriptions;          /* in their order */
     uint32_t subscribed[SUBSCRIPTION_KINDS]; /* the number of each kind */
     struct list_link in_subscribers;         /* while it has subscriptions */
@@ -83,12 +84,12 @@ static inline bool session_is_subscriber(const struct session *session)
     return is_linked(&session->in_subscribers);
 }
 
-/* -- Answers ----------------------------------------------------------------------------------- */
+/* -- Replies ----------------------------------------------------------------------------------- */
 
-/* Whether the client wants no answer to the current request. */
+/* Whether the client wants no reply to the current request. */
 bool session_is_silent(const struct session *session);
 
-/* These send pieces of an answer of this layer. session_put() sends encoded bytes. */
+/* These send elements of a reply of this layer. session_put() sends bytes that are already RESP. */
 void session_put(struct client *client, const void *bytes, size_t size);
 void session_print(struct client *client, const struct kv_reply *answer); /* even if silent */
 void session_reply(struct client *client, enum kv_reply_type type);
@@ -116,14 +117,14 @@ session_answer session_wait;
 /* These ask the node for the lines of status or members. session_put_status() or
  * session_put_members() then answers the command, before this returns. */
 session_answer session_ask_status, session_ask_members, session_ask_sentinel;
-/* For commands that always have the same answer and change nothing: makes a call that gives this
- * answer (struct command, `make`). */
+/* For commands that always have the same reply and change nothing: makes an op that returns it
+ * (struct command, `make`). */
 const char *session_make_constant(const struct command *command, const struct command_input *input,
                                   struct command_scratch *scratch, struct request *request);
 /* Reads the database that SELECT names. Returns NULL, or an error, which the session remembers. */
 const char *session_try_database(struct client *client, const struct kv_argument *argument,
                                  uint32_t *database);
-/* Makes a call that answers with an error, for a command with wrong arguments. */
+/* Makes an op that replies with an error, for a queued command with wrong arguments. */
 void session_make_error(const struct command_input *input, struct command_scratch *scratch,
                         const char *error, struct request *request);
 /* Stores a name that appears in lists, so it may have no space or control character. Returns false
@@ -189,19 +190,19 @@ void session_note_limit(const struct client *client, const struct kv_argument *n
 
 /* Queues a request between MULTI and EXEC. */
 void session_queue(struct client *client, const struct request *request);
-/* The same for a command that this layer answers. */
+/* Queues a command that needs no store, and a placeholder for its reply. */
 void session_queue_own(struct client *client, const struct command_input *input);
-/* If `answer` marks the place of such a command, sends that command's answer and returns true. */
+/* If `answer` is such a placeholder, sends that command's reply and returns true. */
 bool session_put_own_reply(struct client *client, const struct kv_reply *answer);
-/* Forgets these commands and their answers, when the transaction is over. */
+/* Forgets these commands and their replies, when the transaction is over. */
 void session_forget_own(struct session *session);
 void session_forget_watched(struct session *session);
 void session_release_lists(struct session *session);
 void session_end_multi(struct session *session); /* also forgets the watched keys */
-/* Passes on a question, and keeps the command's arguments in `asked` until it is answered. No other
- * request is handled before. */
+/* Passes the internal read of WATCH or SUBSCRIBE to the node, and keeps the command's arguments in
+ * `asked` until the reply. No other request is handled before. */
 enum step session_ask_about(struct client *client, const struct command_input *input,
                             const struct request *request);
-/* While an answer to WATCH or SUBSCRIBE arrives: stores versions, and returns true, since `answer` is
- * not for the client, unless it is an error that refuses WATCH. */
+/* While the reply to WATCH or SUBSCRIBE arrives: stores versions, and returns true, since `answer`
+ * is not for the client, unless it is an error that refuses WATCH. */
 bool session_consumes_reply(struct session *session, const struct kv_reply *answer);

@@ -66,7 +66,8 @@ void text_missing(const uint8_t *bytes, size_t size, char missing[TEXT_MISSING_M
  * until more have arrived. */
 size_t text_swallow(uint64_t *swallow, const uint8_t *bytes, size_t size);
 
-/* The reply for the store's answer about one key. `pieces`: all pieces of the answer. */
+/* Turns the store's reply about one key, with all its `elements`, into that of the text
+ * protocol. */
 #define TEXT_ELEMENTS_MAX 4
 struct reply text_reply_of(const struct kv_reply *elements);
 /* An error text: why a value cannot be sent. */

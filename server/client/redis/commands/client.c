@@ -187,7 +187,7 @@ struct victims {
     bool with_itself;
 };
 
-/* Whichever protocol it speaks. */
+/* Whether the client is logged in as this user, in any protocol. */
 static bool is_of_user(const struct client *client, const struct kv_argument *user)
 {
     const char *name = client_user(client);
@@ -221,7 +221,7 @@ static int64_t end_all(struct client *client, const struct victims *victims)
         struct client *one = CONTAINER_OF(at, struct client, in_all);
         if ((one == client && !victims->with_itself) || !is_victim(victims, one))
             continue;
-        if (one->is_blocked) /* its answer may never come */
+        if (one->is_blocked) /* its reply may never come */
             client_close_later(one, NULL, NULL);
         else
             client_end(one);

@@ -129,7 +129,8 @@ enum step session_ping(struct client *client, const struct command_input *input)
         return refuse(client, "ERR wrong number of arguments for 'ping' command");
     if (retries_refuse_ping(client))
         return STEP_DONE;
-    bool is_subscriber = session_is_subscriber(client->session); /* RESP 2: arrays are messages */
+    bool is_subscriber =
+        session_is_subscriber(client->session); /* in RESP 2, a subscriber gets only arrays */
     if (is_subscriber && client->session->version == RESP_2) {
         session_reply_array(client, 2);
         session_reply_text(client, "pong");

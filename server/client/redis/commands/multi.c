@@ -1,5 +1,5 @@
-/* MULTI, EXEC and WATCH. The queued commands are sent as one call, and are carried out with nothing
- * between them. */
+/* MULTI, EXEC and WATCH. The queued commands are sent as one op, and executed with nothing between
+ * them. */
 #include <stdlib.h>
 #include <string.h>
 
@@ -24,7 +24,7 @@ static size_t growth_of(const struct session_list *list, size_t more)
     return needed + (needed < LIST_BYTES_DOUBLED ? needed : needed / 8) - list->capacity;
 }
 
-/* Adds room for one more argument of `size` bytes. */
+/* Appends an argument of `size` bytes to the list, and returns where to encode it. */
 static uint8_t *append_argument(struct session *session, struct session_list *list, size_t size)
 {
     size_t needed = list->size + kv_argument_size(size);
@@ -74,7 +74,7 @@ void session_release_lists(struct session *session)
 
 /* -- Between MULTI and EXEC -------------------------------------------------------------------- */
 
-/* Makes room for `more` bytes of the transaction in the list. Returns NULL, or why there is none. */
+/* Reserves memory for `more` bytes of the transaction in the list. Returns NULL, or an error. */
 static const char *reserve_memory(struct client *client, const struct session_list *list,
                                   size_t more)
 {
@@ -85,7 +85,7 @@ static const char *reserve_memory(struct client *client, const struct session_li
     return clients_free_memory(client->clients, client, growth_of(list, more)) ? NULL : no_memory;
 }
 
-/* What follows a refusal is not kept, since EXEC will run nothing. */
+/* After an error nothing more is queued, since EXEC will run nothing. */
 void session_queue(struct client *client, const struct request *request)
 {
     struct session *session = client->session;
@@ -115,7 +115,7 @@ void session_forget_watched(struct session *session)
 
 static void forget_queued(struct session *session)
 {
-    session->select_failed |= session->select_failed_before; /* until a SELECT is carried out */
+    session->select_failed |= session->select_failed_before; /* until a SELECT is executed */
     session->select_failed_before = false;
     session->is_in_multi = session->is_aborted = session->has_script = false;
     clear(session, &session->queued);
@@ -130,13 +130,14 @@ void session_end_multi(struct session *session)
 
 /* -- Commands that this layer answers ---------------------------------------------------------- */
 
-/* The store does not know these commands. In the transaction, their place is marked by a word that
- * no other answer contains. (A script could return it, but would only confuse its own client.)
+/* The store does not know these commands. In the transaction, each is replaced by a placeholder: a
+ * status reply that no other command gives. (A script could return it, but would only confuse its
+ * own client.)
  *
- * CLIENT and SELECT change connections. They run when the store's answer reaches their place, so
- * they do not run if WATCH stops the transaction. The other commands change nothing, but some ask
- * the node, which is not possible in the middle of an answer. So they run when EXEC arrives, and
- * their answers are stored. */
+ * CLIENT and SELECT change connections. They run when the store's reply reaches their placeholder,
+ * so they do not run if WATCH aborts the transaction. The other commands change nothing, but some
+ * ask the node, which is not possible in the middle of a reply. So they run when EXEC arrives, and
+ * their replies are stored. */
 static const struct kv_argument placeholder = { (const uint8_t *)"\0", 1 };
 
 void session_queue_own(struct client *client, const struct command_input *input)
@@ -178,7 +179,7 @@ static void answer_own(struct client *client, const struct command_input *input)
     bool is_reply =
         argument_is(&input->arguments[0], "client") && argument_is(&input->arguments[1], "reply");
 
-    if (is_reply) /* the rest of the transaction would lose its answers */
+    if (is_reply) /* the rest of the transaction would lose its replies */
         session_reply_error(client, "ERR CLIENT REPLY is not offered inside a transaction");
     else if (client->session->replies_size > client->clients->limits.output_bytes / 4)
         session_reply_error(client, "ERR answers about the server have at most a quarter of "
@@ -187,8 +188,8 @@ static void answer_own(struct client *client, const struct command_input *input)
         (void)command_find(&input->arguments[0])->answer(client, input);
 }
 
-/* Runs an encoded command. `input` has everything except the arguments. The answer goes to
- * `said`. */
+/* Runs an encoded command. `input` has everything except the arguments. The reply goes to
+ * `replies`. */
 static void run_own(struct client *client, struct command_input input,
                     const struct kv_argument *encoded, struct buffer *replies)
 {
@@ -289,7 +290,7 @@ enum step session_exec(struct client *client, const struct command_input *input)
     }
     run_all_own(client, input);
     op_begin(input, scratch, KV_OP_MULTI);
-    scratch->op.database = 0; /* each of them names its own */
+    scratch->op.database = 0; /* each queued op names its own database */
     scratch->op.numbers[0] = session->watched.count / 2;
     if (session->watched.count > 0) {
         command_add_encoded(scratch, session->watched.bytes, session->watched.size,
@@ -308,7 +309,7 @@ enum step session_exec(struct client *client, const struct command_input *input)
         session_reply_error(client, error);
         return STEP_DONE;
     }
-    /* Without an answer, this layer would not know whether its own commands must run. */
+    /* Without a reply, this layer would not know whether its own commands must run. */
     session->is_muted = session_is_silent(session) && session->own.count > 0;
     request.may_be_held = session->is_muted;
     request.noreply = session_is_silent(session) && !session->is_muted;
@@ -318,7 +319,7 @@ enum step session_exec(struct client *client, const struct command_input *input)
         return step;
     }
     forget_queued(session);
-    /* What follows is about the database that the transaction has selected. */
+    /* Later commands must wait: they use the database that the transaction has selected. */
     if (session->queued_database != session->database || session->select_failed)
         client->waits_for_all = client->outstanding > 0;
     return step;

@@ -28,9 +28,8 @@ static enum subscription_kind kind_of(const struct command_input *input)
 static const char *const joined[] = { "subscribe", "psubscribe", "ssubscribe" };
 static const char *const left[] = { "unsubscribe", "punsubscribe", "sunsubscribe" };
 
-/* Confirms a change of subscriptions. `name` is NULL if there was nothing to unsubscribe from. As in
- * Redis, CLIENT REPLY OFF does not suppress this. RESP 3 has a type of its own for what was not asked
- * for, and for this too. */
+/* Confirms a change of subscriptions. `name` is NULL if there was nothing to unsubscribe from. As
+ * in Redis, CLIENT REPLY OFF does not suppress this, and in RESP 3 it is a push. */
 static void confirm(struct client *client, enum subscription_kind kind, const char *what,
                     const struct kv_argument *name)
 {
@@ -52,9 +51,9 @@ static void confirm(struct client *client, enum subscription_kind kind, const ch
 
 /* -- SUBSCRIBE --------------------------------------------------------------------------------- */
 
-/* Whether the name is that of a Sentinel's events, which this node tells by itself. They begin with a
- * sign, but node-redis omits it. With a digit after the sign, it is a phone number, or the id of a
- * chat. */
+/* Whether the channel is one of a Sentinel's events, which this node publishes by itself. They
+ * begin with a sign, but node-redis omits it. With a digit after the sign, it is a phone number, or
+ * the id of a chat. */
 static bool is_event(const struct kv_argument *name)
 {
     return (name->size > 1 && (*name->bytes == '+' || *name->bytes == '-') &&
@@ -93,8 +92,8 @@ static void deny(struct client *client, const char *error, const struct kv_argum
     session_reply_error(client, error);
 }
 
-/* Subscribes to the channels that the client has asked for, and confirms them. Its rights may have
- * changed since it has asked. */
+/* Subscribes to the channels that the client has asked for, and confirms them. Its ACL may have
+ * changed since it asked. */
 static void end_subscribe(struct client *client)
 {
     struct session *session = client->session;
@@ -120,8 +119,8 @@ static void end_subscribe(struct client *client)
             deny(client, acl_no_channel, &name);
 }
 
-/* The question has an answer when this node has applied all that was acknowledged before it. So the
- * client is told nothing old. */
+/* SUBSCRIBE waits like a linearizable read, until this node has applied all that was acknowledged
+ * before it. So the client gets no older message. */
 enum step session_subscribe(struct client *client, const struct command_input *input)
 {
     struct command_scratch *scratch = &client->clients->redis->memory.scratch;

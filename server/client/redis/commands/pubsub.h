@@ -1,5 +1,5 @@
-/* The commands of subscribers: SUBSCRIBE, UNSUBSCRIBE, their forms for patterns and sharded channels,
- * and PUBSUB. */
+/* The Pub/Sub commands of subscribers: SUBSCRIBE, UNSUBSCRIBE, their forms for patterns and sharded
+ * channels, and PUBSUB. */
 #pragma once
 
 #include "server/client/redis/session.h"
@@ -8,6 +8,6 @@
 session_answer session_subscribe, session_unsubscribe;
 /* Whether the user may still subscribe to all that the client has subscribed to. */
 bool session_may_keep_subscriptions(const struct client *client);
-void session_unsubscribe_all(struct client *client); /* without an answer */
+void session_unsubscribe_all(struct client *client); /* without a reply */
 
 extern const struct subcommand session_pubsub[];

@@ -96,8 +96,8 @@ static void reply_role(struct client *client, const struct member_lines *members
     }
 }
 
-/* All writes of this connection are answered, so a majority has them on disk. The answer is the
- * number of other nodes in that majority. */
+/* WAIT and WAITAOF. All writes of this connection are acknowledged, so a majority has them on disk.
+ * The reply is the number of other nodes in that majority. */
 static void reply_copies(struct client *client, const struct member_lines *members, bool with_own)
 {
     if (with_own) {

@@ -76,7 +76,7 @@ void clients_notify_keyspace_event(struct clients *clients, const struct kv_even
     uint8_t bytes[CHANNEL_FRONT_MAX + KV_KEY_SIZE_MAX];
     struct kv_argument channel = { .bytes = bytes };
 
-    /* Events also come for clients that wait for keys. */
+    /* The store also emits events for the sake of blocked clients. */
     if (!clients_want_events(clients) ||
         (clients->redis->events & bits_of((uint8_t)event->type)) == 0)
         return;

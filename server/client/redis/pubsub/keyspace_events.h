@@ -1,13 +1,13 @@
-/* Events of keys, as messages in the channels of Redis:
+/* Keyspace notifications, in the Pub/Sub channels of Redis:
  *
  *     __keyspace@<database>__:<key>      the event, such as `set`
  *     __keyevent@<database>__:<event>    the key
  *
- * Each node makes them from what it applies (kv/store/notify.h), so they need no traffic between nodes.
- * CONFIG SET notify-keyspace-events chooses which. At first, a node tells all, but only to those who
- * have subscribed to a name that begins with `__key`: in Redis, the pattern `*` hears no events
- * either until a client has asked for them. Nothing is done for events that nobody would hear.
- * A user hears those of the keys that it may read. */
+ * Each node makes them from what it applies (kv/store/notify.h), so they need no traffic between
+ * nodes. CONFIG SET notify-keyspace-events chooses which. By default a node sends all, but only to
+ * subscriptions that begin with `__key`: in Redis, the pattern `*` gets none either until a client
+ * has enabled them. Events without a subscriber cost nothing. A user gets those of the keys that it
+ * may read. */
 #pragma once
 
 #include <stdbool.h>

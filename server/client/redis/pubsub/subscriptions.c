@@ -13,8 +13,8 @@
 #define CAPACITY_MIN 64
 /* A message of this size is sent from where it is; a smaller one is copied for each client. */
 #define LENT_SIZE_MIN 4096
-/* Telling a message counts as one step; so do so many copied bytes, or compared ones. To look at a
- * pattern takes as long as to compare some bytes. */
+/* Delivering a message counts as one step, and so do this many copied or compared bytes. Visiting a
+ * pattern counts as comparing COMPARED_A_PATTERN bytes. */
 #define COPIED_A_STEP 1024
 #define COMPARED_A_STEP 64
 #define COMPARED_A_PATTERN 4
@@ -25,8 +25,8 @@
 #define SESSION_OF(at) CONTAINER_OF(at, struct session, in_subscribers)
 #define IN_TOPIC(at) CONTAINER_OF(at, struct subscription, in_topic)
 
-/* A message that is yet to be told, in a block of its own. `text` has what follows the head of every
- * telling: channel and message, as RESP. */
+/* A message that is yet to be delivered, in a shared block. `text` is the part that all subscribers
+ * get alike: channel and message, as RESP. */
 struct message {
     struct shared *block;
     struct message *next;
@@ -177,7 +177,7 @@ static void *allocate(struct clients *clients, size_t size)
     return memory;
 }
 
-/* The number of the message that is being told; if there is none, of the last one. */
+/* The number of the message that is being delivered; if there is none, of the last one. */
 static uint64_t current(const struct subscriptions *subscriptions)
 {
     return subscriptions->first != NULL ? subscriptions->first->number : subscriptions->number;
@@ -292,7 +292,7 @@ static enum subscription_kind kind_of(enum message_type type)
     return type == MESSAGE_SHARDED ? OF_SHARDS : OF_CHANNELS;
 }
 
-/* How many times such a message would be told by this node now. */
+/* How many subscriptions at this node would get such a message now. */
 static int64_t count_subscribers(const struct subscriptions *subscriptions, enum message_type type,
                                  const struct kv_argument *channel)
 {
@@ -394,8 +394,8 @@ static void drop_first(struct clients *clients)
     shared_drop(message->block);
 }
 
-/* What comes before the message, for all subscribers of a topic. In RESP 3, its first byte is
- * another one. */
+/* Writes what precedes the message for all subscribers of a topic. For RESP 3, the caller changes
+ * the first byte. */
 static size_t put_head(const struct topic *topic, uint8_t *head)
 {
     static const char *const heads[] = {
@@ -431,7 +431,7 @@ static void deliver(struct client *client, const struct message *message, uint8_
     client_queue_flush(client);
 }
 
-/* An event names a key, so it is for those who may read that. */
+/* A keyspace notification names a key, so it goes only to users that may read it. */
 static bool may_receive(const struct client *client, const struct message *message, uint64_t *steps)
 {
     if (message->type != MESSAGE_EVENT || client->acl == NULL)
@@ -440,9 +440,9 @@ static bool may_receive(const struct client *client, const struct message *messa
     return acl_may_read(client->acl, &message->key);
 }
 
-/* Tells the message to subscribers of a topic, at least to one. Those that have been told go to the
- * end of the list, where new ones are added too. So the others are always in front, whoever leaves.
- * Returns whether all have been told. */
+/* Delivers the message to at least one subscriber of a topic. Those that have got it move to the
+ * end of the list, where new ones are added too. So the rest are always in front, whoever
+ * unsubscribes meanwhile. Returns whether all have got it. */
 static bool deliver_to_topic(struct topic *topic, const struct message *message, uint64_t *steps)
 {
     const size_t copied = message->size < LENT_SIZE_MIN ? message->size : 0;
@@ -464,7 +464,7 @@ static bool deliver_to_topic(struct topic *topic, const struct message *message,
     return true;
 }
 
-/* Patterns are passed in the same way. */
+/* Delivers the message to the matching patterns, which rotate in their list in the same way. */
 static bool deliver_to_patterns(struct subscriptions *subscriptions, const struct message *message,
                                 uint64_t *steps)
 {
