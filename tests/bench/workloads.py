@@ -26,6 +26,7 @@ N = "__rand_int__"  # resp_load.c puts a number in its place
 KEYS = 10_000
 VALUE = "x" * 128
 STREAM_ENTRIES = 10_000  # as BullMQ keeps of its events
+WARM_JOBS = 100  # the first call of a script brings its source, and the worker keeps so many completed jobs
 WAITAOF = ("WAITAOF", 1, 1, 0)  # flushed here and at one replica
 PREPARE_SECONDS_MAX = 120
 
@@ -150,8 +151,8 @@ class Jobs:
     @contextlib.contextmanager
     def connect(self, build: pathlib.Path, port: int, host: str = HOST, **_unused: object) -> Iterator["JobClient"]:
         with contextlib.closing(JobClient(self.step, "node", CLIENTS / "bullmq_load.js", host, port)) as client:
-            client.refill(50)
-            client.run(50)  # the first call of a script brings its source
+            client.refill(WARM_JOBS)
+            client.run(WARM_JOBS)
             yield client
 
 

@@ -5,12 +5,14 @@ import { Queue, Worker } from 'bullmq';
 
 const AT_ONCE = 50;
 const BULK = 100;
+const KEPT = 100; // of the completed jobs
 const DATA = { to: 'ada@example.org', text: 'x'.repeat(100) };
 
 const connection = { host: process.argv[2], port: Number(process.argv[3]), maxRetriesPerRequest: null };
 const single = new Queue('single', { connection });
 const bulk = new Queue('bulk', { connection });
-const worker = new Worker('bulk', async () => 'sent', { connection, concurrency: AT_ONCE, autorun: false });
+const worker = new Worker('bulk', async () => 'sent',
+                          { connection, concurrency: AT_ONCE, removeOnComplete: { count: KEPT }, autorun: false });
 worker.on('error', (error) => { throw error; });
 
 const steps = {
