@@ -19,15 +19,6 @@ bool script_look(struct script_budget *budget)
     return true;
 }
 
-bool script_spend(struct script_budget *budget, uint64_t steps)
-{
-    uint64_t before = budget->steps / SCRIPT_STEPS_A_LOOK;
-
-    budget->steps += steps;
-    return budget->steps / SCRIPT_STEPS_A_LOOK == before ? budget->reached == NULL
-                                                         : script_look(budget);
-}
-
 bool script_spend_or_pause(struct script_budget *budget, uint64_t steps)
 {
     if (script_spend(budget, steps) && budget->is_late) {

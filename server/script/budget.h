@@ -12,6 +12,7 @@
 #pragma once
 
 #include <stdbool.h>
+#include <stddef.h>
 #include <stdint.h>
 
 #define SCRIPT_STEPS_A_LOOK 1024u
@@ -35,9 +36,18 @@ struct script_budget {
 
 extern const char script_too_slow[], script_answer_too_long[]; /* limits */
 
-/* Counts work. False: the program has reached a limit. */
-bool script_spend(struct script_budget *budget, uint64_t steps);
-/* The same at a place where the program may pause. */
-bool script_spend_or_pause(struct script_budget *budget, uint64_t steps);
 /* Checks the clock, for work that was not counted. False: the program has reached a limit. */
 bool script_look(struct script_budget *budget);
+
+/* Counts work. False: the program has reached a limit. */
+static inline bool script_spend(struct script_budget *budget, uint64_t steps)
+{
+    const uint64_t before = budget->steps / SCRIPT_STEPS_A_LOOK;
+
+    budget->steps += steps;
+    return budget->steps / SCRIPT_STEPS_A_LOOK == before ? budget->reached == NULL
+                                                         : script_look(budget);
+}
+
+/* The same at a place where the program may pause. */
+bool script_spend_or_pause(struct script_budget *budget, uint64_t steps);

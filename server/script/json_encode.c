@@ -5,7 +5,6 @@
  * Lua's memory, and counts its steps. Its results are the same; tests/unit/script_library_test.c
  * compares the two. */
 #include <math.h>
-#include <stdio.h>
 #include <string.h>
 
 #include "server/script/state.h"
@@ -114,11 +113,12 @@ static void add_number(struct writer *writer, int index)
 {
     const lua_Number number = lua_tonumber(writer->lua, index);
     const char *word = isfinite(number) ? NULL : word_for_invalid(writer, index);
-    char text[40];
 
-    if (word == NULL)
-        snprintf(text, sizeof text, "%.*g", writer->precision, number);
-    add(writer, word == NULL ? text : word);
+    if (word != NULL)
+        add(writer, word);
+    else
+        writer->size +=
+            script_print_number(number, writer->precision, make_room(writer, SCRIPT_NUMBER_SIZE));
     script_count(writer->lua, STEPS_A_NUMBER);
 }
 
@@ -200,6 +200,7 @@ static void add_table(struct writer *writer)
 {
     if (++writer->depth > writer->depth_max || !lua_checkstack(writer->lua, LUA_MINSTACK))
         luaL_error(writer->lua, "Cannot serialise, excessive nesting (%d)", writer->depth);
+    script_unshare(writer->lua, -1);
     const int length = array_length(writer);
     if (length > 0)
         add_array(writer, length);

@@ -1,8 +1,5 @@
 /* The global names of a script: the part of Lua's library that has no access to the system, `redis`,
- * `cjson`, `cmsgpack`, `struct` and `bit`.
- *
- * Each run has its own table of globals. A name is added when it is first used, and libraries are
- * copied. So a script may change them, and the next one finds them unchanged. */
+ * `cjson`, `cmsgpack`, `struct` and `bit`. */
 #include <ctype.h>
 #include <lualib.h>
 #include <math.h>
@@ -14,11 +11,8 @@
 #include "server/script/state.h"
 
 #define QUOTED_BYTES_MAX (1u << 20)
-#define TEXTS_A_COUNT 16u
 #define MOVES_A_COUNT 64
 #define NS_PER_SECOND 1e9
-
-static const char library_key[] = "library", globals_key[] = "globals";
 
 /* -- Safe versions of Lua's functions ---------------------------------------------------------- */
 
@@ -123,6 +117,7 @@ static int safe_walk(lua_State *lua)
 {
     luaL_checktype(lua, 1, LUA_TTABLE);
     lua_settop(lua, 2);
+    script_unshare(lua, 1);
     if (lua_isnil(lua, 2)) {
         lua_pushvalue(lua, lua_upvalueindex(3));
         lua_replace(lua, 2);
@@ -225,6 +220,30 @@ static int os_clock(lua_State *lua)
     return 1;
 }
 
+/* Replaces a function of C in the table on top of the stack with `wrapper`, which ends with
+ * call_wrapped(). That calls it directly, so that errors have its name; it finds its own upvalue,
+ * if it has one, as the wrapper's first. */
+static void wrap(lua_State *lua, const char *name, lua_CFunction wrapper)
+{
+    lua_getfield(lua, -1, name);
+    if (lua_getupvalue(lua, -1, 1) == NULL)
+        lua_pushnil(lua);
+    lua_insert(lua, -2);
+    lua_pushcclosure(lua, wrapper, 2);
+    lua_setfield(lua, -2, name);
+}
+
+static int call_wrapped(lua_State *lua)
+{
+    return lua_tocfunction(lua, lua_upvalueindex(2))(lua);
+}
+
+static int unshare_first(lua_State *lua)
+{
+    script_unshare(lua, 1);
+    return call_wrapped(lua);
+}
+
 /* -- cjson ------------------------------------------------------------------------------------- */
 
 const char *scripts_lack(void)
@@ -238,10 +257,19 @@ const char *scripts_lack(void)
 }
 
 #ifdef SCRIPT_HAS_CJSON
-/* Replaces the function on top of the stack, which makes a cjson, with a new cjson that has its own
- * settings. */
-static void make_cjson(lua_State *lua)
+/* Runs share a cjson until one changes a setting. That run keeps it, and the next gets a new one. */
+static int change_setting(lua_State *lua)
 {
+    if (lua_gettop(lua) > 0) {
+        lua_pushnil(lua);
+        script_set_global(lua, "cjson");
+    }
+    return call_wrapped(lua);
+}
+
+void script_open_cjson(lua_State *lua)
+{
+    lua_rawgeti(lua, LUA_REGISTRYINDEX, KEPT_NEW_CJSON);
     lua_call(lua, 0, 1);
     lua_getfield(lua, -1, "encode_sparse_array");
     lua_getfield(lua, -2, "encode_max_depth");
@@ -255,91 +283,31 @@ static void make_cjson(lua_State *lua)
     lua_setfield(lua, -2, "decode");
     lua_pushnil(lua);
     lua_setfield(lua, -2, "new");
+    for (lua_pushnil(lua); lua_next(lua, -2) != 0; lua_pop(lua, 2)) {
+        const char *name = lua_tostring(lua, -2);
+        lua_pushvalue(lua, -3);
+        if (lua_iscfunction(lua, -2) && strcmp(name, "encode") != 0 && strcmp(name, "decode") != 0)
+            wrap(lua, name, change_setting);
+    }
+    script_set_global(lua, "cjson");
+}
+#else
+void script_open_cjson(lua_State *lua)
+{
+    luaL_error(lua, "%s", scripts_lack());
 }
 #endif
-
-/* -- Globals ----------------------------------------------------------------------------------- */
-
-/* Replaces the table on top of the stack with a copy. */
-static void copy_table(lua_State *lua)
-{
-    lua_newtable(lua);
-    lua_pushnil(lua);
-    while (lua_next(lua, -3) != 0) {
-        lua_pushvalue(lua, -2);
-        lua_insert(lua, -2);
-        lua_rawset(lua, -4);
-    }
-    lua_replace(lua, -2);
-}
-
-/* __index of the globals. Arguments: table, name. */
-static int find_global(lua_State *lua)
-{
-    lua_settop(lua, 2);
-    const char *name = lua_tostring(lua, 2);
-    if (name != NULL && strcmp(name, "_G") == 0) {
-        lua_pushvalue(lua, 1);
-        return 1;
-    }
-    lua_getfield(lua, LUA_REGISTRYINDEX, library_key);
-    lua_pushvalue(lua, 2);
-    lua_rawget(lua, -2);
-    if (lua_isnil(lua, -1) && name != NULL && strcmp(name, "cjson") == 0)
-        return luaL_error(lua, "%s", scripts_lack());
-    if (lua_isnil(lua, -1))
-        return luaL_error(lua, "Script attempted to access nonexistent global variable '%s'",
-                          name == NULL ? "?" : name);
-    if (lua_istable(lua, -1))
-        copy_table(lua);
-#ifdef SCRIPT_HAS_CJSON
-    else if (strcmp(name, "cjson") == 0)
-        make_cjson(lua);
-#endif
-    lua_pushvalue(lua, 2);
-    lua_pushvalue(lua, -2);
-    lua_rawset(lua, 1);
-    return 1;
-}
-
-/* __newindex: setting a global is an error, as in Redis, since it is usually a mistake. */
-static int refuse_global(lua_State *lua)
-{
-    return luaL_error(lua, "Attempt to modify a readonly table");
-}
-
-static void push_texts(lua_State *lua, const struct kv_argument *texts, uint32_t count)
-{
-    lua_createtable(lua, (int)count, 0);
-    for (uint32_t i = 0; i < count; i++) {
-        if (i % TEXTS_A_COUNT == TEXTS_A_COUNT - 1)
-            script_count(lua, TEXTS_A_COUNT * script_steps_to_find(texts[i].size));
-        lua_pushlstring(lua, (const char *)texts[i].bytes, texts[i].size);
-        lua_rawseti(lua, -2, (int)i + 1);
-    }
-}
-
-void script_push_globals(lua_State *lua)
-{
-    const struct script *script = script_of(lua)->script;
-
-    lua_createtable(lua, 0, 4);
-    push_texts(lua, script->arguments, script->key_count);
-    lua_setfield(lua, -2, "KEYS");
-    push_texts(lua, script->arguments + script->key_count,
-               script->argument_count - script->key_count);
-    lua_setfield(lua, -2, "ARGV");
-    lua_getfield(lua, LUA_REGISTRYINDEX, globals_key);
-    lua_setmetatable(lua, -2);
-}
 
 /* -- A new interpreter ------------------------------------------------------------------------- */
 
 /* The allowed globals of Lua. The others load code, inspect functions, or concern memory. */
 static const char *const globals[] = {
-    "assert", "error",  "getmetatable", "ipairs",   "next",     "pairs",        "rawequal",
-    "rawget", "rawset", "select",       "tonumber", "tostring", "type",         "unpack",
-    "xpcall", "string", "table",        "math",     "_VERSION", "setmetatable",
+    "assert", "error",  "ipairs", "rawequal", "select", "tonumber", "tostring",
+    "type",   "unpack", "xpcall", "string",   "table",  "math",     "_VERSION",
+};
+/* And those that could tell the view of a library from a copy (globals.c). */
+static const char *const raw_globals[] = {
+    "getmetatable", "setmetatable", "next", "pairs", "rawget", "rawset",
 };
 
 static const luaL_Reg math_functions[] = {
@@ -438,35 +406,40 @@ static void change_table(lua_State *lua)
     lua_pop(lua, 1);
 }
 
-/* Adds a new table with these functions to the one on top of the stack. */
 static void add_library(lua_State *lua, const char *name, const luaL_Reg *functions)
 {
     lua_newtable(lua);
     set_functions(lua, functions);
-    lua_setfield(lua, -2, name);
+    script_set_global(lua, name);
+}
+
+static void allow(lua_State *lua, const char *name)
+{
+    lua_getglobal(lua, name);
+    script_set_global(lua, name);
 }
 
 void script_open_library(lua_State *lua)
 {
-    lua_settop(lua, 0);
     open_lua(lua);
     change_string(lua);
     change_table(lua);
     lua_getglobal(lua, LUA_MATHLIBNAME);
     set_functions(lua, math_functions);
-    lua_settop(lua, 0);
-
-    lua_newtable(lua);
-    for (size_t i = 0; i < sizeof globals / sizeof globals[0]; i++) {
-        lua_getglobal(lua, globals[i]);
-        lua_setfield(lua, -2, globals[i]);
+    for (size_t i = 0; i < sizeof globals / sizeof globals[0]; i++)
+        allow(lua, globals[i]);
+    lua_pushvalue(lua, LUA_GLOBALSINDEX);
+    for (size_t i = 0; i < sizeof raw_globals / sizeof raw_globals[0]; i++) {
+        wrap(lua, raw_globals[i], unshare_first);
+        allow(lua, raw_globals[i]);
     }
     lua_pushcfunction(lua, safe_pcall);
-    lua_setfield(lua, -2, "pcall");
-    add_library(lua, "redis", script_redis_functions);
-    lua_getfield(lua, -1, "redis");
+    script_set_global(lua, "pcall");
+
+    lua_newtable(lua);
+    set_functions(lua, script_redis_functions);
     script_add_constants(lua);
-    lua_pop(lua, 1);
+    script_set_global(lua, "redis");
     add_library(lua, "os", os_functions);
     add_library(lua, "bit", script_bit_functions);
     add_library(lua, "cmsgpack", script_msgpack_functions);
@@ -475,17 +448,6 @@ void script_open_library(lua_State *lua)
     lua_pushcfunction(lua, luaopen_cjson);
     lua_call(lua, 0, 1);
     lua_getfield(lua, -1, "new");
-    lua_setfield(lua, -3, "cjson");
-    lua_pop(lua, 1);
+    lua_rawseti(lua, LUA_REGISTRYINDEX, KEPT_NEW_CJSON);
 #endif
-    lua_setfield(lua, LUA_REGISTRYINDEX, library_key);
-
-    lua_newtable(lua);
-    lua_pushcfunction(lua, find_global);
-    lua_setfield(lua, -2, "__index");
-    lua_pushcfunction(lua, refuse_global);
-    lua_setfield(lua, -2, "__newindex");
-    lua_pushboolean(lua, false);
-    lua_setfield(lua, -2, "__metatable");
-    lua_setfield(lua, LUA_REGISTRYINDEX, globals_key);
 }

@@ -6,8 +6,8 @@ lua_dep = dependency('lua5.1', 'lua-5.1', 'lua51', include_type: 'system', requi
 if lua_dep.found()
   lua_cjson_dep = dependency('lua5.1-cjson', include_type: 'system', required: false)
   script_sources += [
-    'bit.c', 'first_line.c', 'json.c', 'json_encode.c', 'library.c', 'msgpack.c', 'pattern.c',
-    'redis.c', 'run.c', 'struct.c',
+    'bit.c', 'blocks.c', 'first_line.c', 'globals.c', 'json.c', 'json_encode.c', 'known.c', 'library.c',
+    'msgpack.c', 'pattern.c', 'redis.c', 'run.c', 'struct.c',
   ]
   script_deps += [lua_dep, lua_cjson_dep, cc.find_library('m', required: false)]
   if lua_cjson_dep.found()

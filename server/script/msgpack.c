@@ -131,6 +131,7 @@ static size_t count_fields(lua_State *lua, bool *is_array)
     lua_Number highest = 0;
     size_t count = 0;
 
+    script_unshare(lua, -1);
     *is_array = true;
     for (lua_pushnil(lua); lua_next(lua, -2) != 0; lua_pop(lua, 1)) {
         lua_Number key = lua_type(lua, -2) == LUA_TNUMBER ? lua_tonumber(lua, -2) : 0;

@@ -1,5 +1,5 @@
 /* The table `redis` of scripts, and the conversion between answers and values of Lua. */
-#include <inttypes.h>
+#include <math.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -217,6 +217,26 @@ static int64_t to_integer(lua_Number number)
     return number >= -0x1p63 && number < 0x1p63 ? (int64_t)number : INT64_MIN;
 }
 
+size_t script_print_number(lua_Number number, int digits, char text[SCRIPT_NUMBER_SIZE])
+{
+    const int64_t whole = to_integer(number);
+
+    if ((lua_Number)whole == number && (whole != 0 || !signbit(number))) {
+        const uint32_t size = resp_print_number((uint8_t *)text, whole);
+        if (size <= (uint32_t)digits)
+            return size;
+    }
+    return (size_t)snprintf(text, SCRIPT_NUMBER_SIZE, "%.*g", digits, number);
+}
+
+/* Pushes a number as a text, as Redis writes it: lua_tostring() would lose digits. */
+static void push_digits(lua_State *lua, int index)
+{
+    char text[SCRIPT_NUMBER_SIZE];
+
+    lua_pushlstring(lua, text, script_print_number(lua_tonumber(lua, index), 17, text));
+}
+
 static void put_value(lua_State *lua, struct buffer *answer, int depth);
 
 static bool put_error(lua_State *lua, struct buffer *answer, int depth)
@@ -235,10 +255,8 @@ static bool put_word(lua_State *lua, struct buffer *answer, int depth)
 
 static bool put_double(lua_State *lua, struct buffer *answer, int depth)
 {
-    char text[32];
-
     (void)depth;
-    lua_pushlstring(lua, text, (size_t)snprintf(text, sizeof text, "%.17g", lua_tonumber(lua, -1)));
+    push_digits(lua, -1);
     put_text(lua, answer, (struct kv_reply){ .type = KV_REPLY_BYTES, .form = KV_FORM_DOUBLE });
     lua_pop(lua, 1);
     return true;
@@ -294,6 +312,7 @@ static int64_t count_fields(lua_State *lua)
 {
     int64_t count = 0;
 
+    script_unshare(lua, -1);
     for (lua_pushnil(lua); lua_next(lua, -2) != 0; lua_pop(lua, 1))
         count++;
     return count;
@@ -412,11 +431,9 @@ void script_put_result(lua_State *lua)
 
 /* -- redis.call -------------------------------------------------------------------------------- */
 
-/* Numbers are written as in Redis: lua_tostring() would lose digits. The texts stay on the
- * stack. */
+/* The texts stay on the stack. */
 static bool take_arguments(lua_State *lua, struct scripts *scripts, uint32_t count)
 {
-    char text[32];
     size_t size;
 
     if (count > scripts->argument_capacity) {
@@ -428,13 +445,13 @@ static bool take_arguments(lua_State *lua, struct scripts *scripts, uint32_t cou
     }
     for (uint32_t i = 0; i < count; i++) {
         int at = (int)i + 1;
-        if (lua_type(lua, at) == LUA_TNUMBER) {
-            lua_pushlstring(lua, text,
-                            (size_t)snprintf(text, sizeof text, "%.17g", lua_tonumber(lua, at)));
+        const int type = lua_type(lua, at);
+        if (type == LUA_TNUMBER) {
+            push_digits(lua, at);
             lua_replace(lua, at);
-        }
-        if (lua_type(lua, at) != LUA_TSTRING)
+        } else if (type != LUA_TSTRING) {
             return false;
+        }
         const char *bytes = lua_tolstring(lua, at, &size);
         scripts->arguments[i] = (struct kv_argument){ (const uint8_t *)bytes, (uint32_t)size };
     }

@@ -8,7 +8,6 @@
  *
  * Once a run must end, every further instruction raises the error again, so pcall() cannot keep a
  * script alive. */
-#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
@@ -26,18 +25,14 @@
 #define BYTES_KEPT (8u << 20)
 #define CYCLES_TO_CLEAN 2
 #define CLEANED_KIB 400
-/* How many bytes of sources are kept: loaded ones, others, and compiled ones, which count for more.
- * Beyond that, all of that kind are dropped. Clients expect that, and send the source again. */
-#define LOADED_BYTES_MAX (4u << 20)
-#define SEEN_BYTES_MAX (2u << 20)
+/* How many bytes of sources stay compiled, each counted as CHUNK_BYTES more. Beyond that, all are
+ * dropped. */
 #define COMPILED_BYTES_MAX (2u << 20)
 #define CHUNK_BYTES 2000
 #define SOURCE_PART_SIZE 4096u
 
 const char script_out_of_memory[] = "ERR the script needs too much memory: the limit is 1 GiB";
-static const char too_long[] = "ERR a script has at most 1 MiB";
-static const char chunks_key[] = "chunks";
-static const char *const known_keys[] = { "seen", "loaded" };
+const char script_too_long[] = "ERR a script has at most 1 MiB";
 
 /* -- Limits ------------------------------------------------------------------------------------ */
 
@@ -129,37 +124,53 @@ static const char *limit_of(struct scripts *scripts)
     return budget->reached;
 }
 
-static void *allocate(void *context, void *block, size_t old_size, size_t size)
+static void free_block(struct scripts *scripts, void *block, size_t size)
 {
-    struct scripts *scripts = context;
+    blocks_put(&scripts->blocks, block, size);
+    scripts->bytes -= size;
+    if (++scripts->frees % FREES_A_BREATH == 0 && scripts->host.breathe != NULL)
+        scripts->host.breathe(scripts->host.context);
+}
 
-    if (size == 0) {
-        free(block);
-        scripts->bytes -= old_size;
-        if (++scripts->frees % FREES_A_BREATH == 0 && scripts->host.breathe != NULL)
-            scripts->host.breathe(scripts->host.context);
+/* Counts the work and the memory of a block that is about to grow. False: the script must end. */
+static bool may_grow(struct scripts *scripts, size_t old_size, size_t size)
+{
+    if (scripts->bytes + (size - old_size) > scripts->memory_max)
+        (void)limit_of(scripts);
+    return spend(scripts, script_steps_to_find(size) + old_size / SCRIPT_BYTES_A_STEP);
+}
+
+static void *resize_block(struct scripts *scripts, void *block, size_t old_size, size_t size)
+{
+    const bool is_running = scripts->script != NULL, grows = size > old_size;
+
+    if (is_running && grows && !may_grow(scripts, old_size, size))
         return NULL;
-    }
-    bool is_running = scripts->script != NULL, grows = size > old_size;
-    if (is_running && grows) {
-        if (scripts->bytes + (size - old_size) > scripts->memory_max)
-            (void)limit_of(scripts);
-        if (!spend(scripts, script_steps_to_find(size) + old_size / SCRIPT_BYTES_A_STEP))
-            return NULL;
-    }
-    void *memory = realloc(block, size);
+    void *memory = block == NULL ? blocks_get(&scripts->blocks, size)
+                                 : blocks_resize(&scripts->blocks, block, old_size, size);
     if (memory == NULL)
         return grows ? NULL : block; /* Lua requires that shrinking never fails */
-    if (is_running && size > old_size + PAGE_SIZE &&
+    scripts->bytes = scripts->bytes - old_size + size;
+    if (!is_running || size <= PAGE_SIZE)
+        return memory;
+    if (size > old_size + PAGE_SIZE &&
         !touch(scripts, (uint8_t *)memory + old_size, size - old_size) && old_size == 0) {
-        free(memory);
+        free_block(scripts, memory, size);
         return NULL;
     }
-    scripts->bytes = scripts->bytes - old_size + size;
-    size_t most = BYTES_BETWEEN_LOOKS / size;
-    if (is_running && most < (size_t)scripts->interval)
+    const size_t most = BYTES_BETWEEN_LOOKS / size;
+    if (most < (size_t)scripts->interval)
         set_interval(scripts, most == 0 ? 1 : (int)most);
     return memory;
+}
+
+static void *allocate(void *context, void *block, size_t old_size, size_t size)
+{
+    if (size > 0)
+        return resize_block(context, block, old_size, size);
+    if (block != NULL)
+        free_block(context, block, old_size);
+    return NULL;
 }
 
 /* -- Errors ------------------------------------------------------------------------------------ */
@@ -239,7 +250,7 @@ static bool compile(lua_State *lua, const char *source, size_t size)
     struct source code = { source + line.size, size - line.size };
 
     if (size > SCRIPT_SOURCE_MAX) {
-        lua_pushstring(lua, too_long);
+        lua_pushstring(lua, script_too_long);
         return false;
     }
     if (line.error != NULL) {
@@ -258,48 +269,60 @@ static bool compile(lua_State *lua, const char *source, size_t size)
     return false;
 }
 
-/* Pushes the table `name` of the registry, with room for `more` bytes of sources. If that exceeds
- * `most`, the table is replaced with a new one. The table counts the bytes at index 1. */
-static void push_table(lua_State *lua, const char *name, size_t more, size_t most)
+static void drop_functions(lua_State *lua)
 {
-    lua_Integer used = 0;
-
-    lua_getfield(lua, LUA_REGISTRYINDEX, name);
-    if (lua_istable(lua, -1)) {
-        lua_rawgeti(lua, -1, 1);
-        used = lua_tointeger(lua, -1);
-        lua_pop(lua, 1);
-    }
-    if (!lua_istable(lua, -1) || (size_t)used + more > most) {
-        lua_pop(lua, 1);
-        lua_newtable(lua);
-        lua_pushvalue(lua, -1);
-        lua_setfield(lua, LUA_REGISTRYINDEX, name);
-        used = 0;
-    }
-    lua_pushinteger(lua, used + (lua_Integer)more);
-    lua_rawseti(lua, -2, 1);
+    lua_newtable(lua);
+    lua_rawseti(lua, LUA_REGISTRYINDEX, KEPT_FUNCTIONS);
+    script_of(lua)->compiled_bytes = 0;
 }
 
-/* Compiles each source only once. */
-static bool push_function(lua_State *lua, const struct script *script)
+/* As compile(), but each source is compiled only once. */
+static bool push_function(lua_State *lua, struct scripts *scripts)
 {
-    const char *source = (const char *)script->source;
+    const char *source = (const char *)scripts->script->source;
+    const size_t size = scripts->script->source_size;
 
-    push_table(lua, chunks_key, 0, COMPILED_BYTES_MAX);
-    lua_pushlstring(lua, source, script->source_size);
-    lua_pushvalue(lua, -1);
-    lua_rawget(lua, -3);
+    lua_rawgeti(lua, LUA_REGISTRYINDEX, KEPT_FUNCTIONS);
+    lua_pushlstring(lua, source, size);
+    lua_rawget(lua, -2);
     if (lua_isfunction(lua, -1))
         return true;
-    if (!compile(lua, source, script->source_size))
+    if (!compile(lua, source, size))
         return false;
-    push_table(lua, chunks_key, script->source_size + CHUNK_BYTES, COMPILED_BYTES_MAX);
-    lua_pushlstring(lua, source, script->source_size);
+    if (scripts->compiled_bytes + size + CHUNK_BYTES > COMPILED_BYTES_MAX)
+        drop_functions(lua);
+    scripts->compiled_bytes += size + CHUNK_BYTES;
+    lua_rawgeti(lua, LUA_REGISTRYINDEX, KEPT_FUNCTIONS);
+    lua_pushlstring(lua, source, size);
     lua_pushvalue(lua, -3);
     lua_rawset(lua, -3);
     lua_pop(lua, 1);
     return true;
+}
+
+struct check {
+    const char *source, *error;
+    size_t size;
+};
+
+static int check_source(lua_State *lua)
+{
+    struct check *check = lua_touserdata(lua, 1);
+
+    if (!compile(lua, check->source, check->size)) {
+        check->error = lua_tostring(lua, -1);
+        lua_rawseti(lua, LUA_REGISTRYINDEX, KEPT_ERROR);
+    }
+    return 0;
+}
+
+const char *script_check_source(struct scripts *scripts, const char *source, size_t size)
+{
+    struct check check = { .source = source, .size = size };
+    const int code = lua_cpcall(scripts->lua, check_source, &check);
+
+    lua_settop(scripts->lua, 0);
+    return code == 0 ? check.error : script_out_of_memory;
 }
 
 /* -- Running ----------------------------------------------------------------------------------- */
@@ -308,16 +331,18 @@ static int run(lua_State *lua)
 {
     struct scripts *scripts = script_of(lua);
 
-    lua_settop(lua, 0);
-    lua_pushcfunction(lua, explain);
-    if (!push_function(lua, scripts->script)) {
+    lua_rawgeti(lua, LUA_REGISTRYINDEX, KEPT_EXPLAIN);
+    if (!push_function(lua, scripts)) {
         const char *limit = scripts->script->budget->reached;
         put_error(scripts, limit != NULL ? limit : lua_tostring(lua, -1));
         return 0;
     }
     script_push_globals(lua);
     lua_setfenv(lua, -2);
+    lua_pushvalue(lua, -1);
     int code = lua_pcall(lua, 0, 1, 1);
+    lua_pushvalue(lua, LUA_GLOBALSINDEX);
+    lua_setfenv(lua, -3); /* the function stays, and must not keep what hangs on its globals */
     if (code == 0)
         script_put_result(lua);
     else
@@ -334,22 +359,21 @@ static const char *error_text(struct scripts *scripts, int code)
     return lua_tostring(scripts->lua, -1);
 }
 
-/* Calls `function` so that errors are caught, and leaves nothing on the stack. */
-static bool protect(struct scripts *scripts, lua_CFunction function, void *context)
+/* Calls run() so that errors are caught, and leaves nothing on the stack. */
+static void run_protected(struct scripts *scripts)
 {
-    int code = lua_cpcall(scripts->lua, function, context);
-
-    if (code != 0 && scripts->answer != NULL)
+    lua_rawgeti(scripts->lua, LUA_REGISTRYINDEX, KEPT_RUN);
+    const int code = lua_pcall(scripts->lua, 0, 0, 0);
+    if (code != 0)
         put_error(scripts, error_text(scripts, code));
     lua_settop(scripts->lua, 0);
-    return code == 0;
 }
 
 /* SplitMix64 (Steele, Lea, Flood 2014). A script runs once, and only its effects are replicated: so
  * no two runs need the same numbers. */
 static uint64_t next_seed(struct scripts *scripts)
 {
-    uint64_t x = scripts->host.seed += UINT64_C(0x9e3779b97f4a7c15);
+    uint64_t x = scripts->seed += UINT64_C(0x9e3779b97f4a7c15);
 
     x = (x ^ x >> 30) * UINT64_C(0xbf58476d1ce4e5b9);
     x = (x ^ x >> 27) * UINT64_C(0x94d049bb133111eb);
@@ -367,7 +391,7 @@ void scripts_run(struct scripts *scripts, const struct script *script, struct bu
     scripts->version = 2;
     scripts->random = next_seed(scripts);
     set_interval(scripts, INTERVAL_MAX);
-    (void)protect(scripts, run, NULL);
+    run_protected(scripts);
     lua_sethook(scripts->lua, NULL, 0, 0);
     scripts->script = NULL;
     scripts->answer = NULL;
@@ -402,99 +426,17 @@ void scripts_clean(struct scripts *scripts)
         scripts->cycles_left--;
 }
 
-/* -- Known scripts ----------------------------------------------------------------------------- */
-
-struct known {
-    char hash[SHA1_TEXT_SIZE + 1];
-    struct kv_argument source; /* without bytes: not known */
-    bool is_loaded;
-    const char *error;
-};
-
-static int find(lua_State *lua)
-{
-    struct known *known = lua_touserdata(lua, 1);
-    size_t size;
-
-    for (int i = 0; i < 2 && known->source.bytes == NULL; i++) {
-        lua_getfield(lua, LUA_REGISTRYINDEX, known_keys[i]);
-        if (!lua_istable(lua, -1))
-            continue;
-        lua_getfield(lua, -1, known->hash);
-        known->source.bytes = (const uint8_t *)lua_tolstring(lua, -1, &size);
-        known->source.size = (uint32_t)size;
-    }
-    return 0;
-}
-
-static int learn(lua_State *lua)
-{
-    struct known *known = lua_touserdata(lua, 1);
-    const char *source = (const char *)known->source.bytes;
-    size_t size = known->source.size;
-
-    if (known->is_loaded && !compile(lua, source, size)) {
-        known->error = lua_tostring(lua, -1);
-        lua_setfield(lua, LUA_REGISTRYINDEX, "error"); /* keeps it from being collected */
-        return 0;
-    }
-    push_table(lua, known_keys[known->is_loaded], size,
-               known->is_loaded ? LOADED_BYTES_MAX : SEEN_BYTES_MAX);
-    lua_pushlstring(lua, source, size);
-    lua_setfield(lua, -2, known->hash);
-    return 0;
-}
-
-const char *scripts_learn(struct scripts *scripts, const void *source, size_t size, bool is_loaded)
-{
-    struct known known = { .is_loaded = is_loaded }, seen;
-
-    if (size > SCRIPT_SOURCE_MAX)
-        return too_long;
-    sha1_text(source, size, known.hash);
-    seen = known;
-    if (!is_loaded && protect(scripts, find, &seen) && seen.source.bytes != NULL)
-        return NULL;
-    known.source = (struct kv_argument){ source, (uint32_t)size };
-    return protect(scripts, learn, &known) ? known.error : script_out_of_memory;
-}
-
-bool scripts_find(struct scripts *scripts, const struct kv_argument *hash,
-                  struct kv_argument *source)
-{
-    struct known known = { 0 };
-
-    if (hash->size != SHA1_TEXT_SIZE)
-        return false;
-    for (int i = 0; i < SHA1_TEXT_SIZE; i++)
-        known.hash[i] =
-            (char)(hash->bytes[i] >= 'A' && hash->bytes[i] <= 'F' ? hash->bytes[i] | 0x20
-                                                                  : hash->bytes[i]);
-    if (!protect(scripts, find, &known) || known.source.bytes == NULL)
-        return false;
-    *source = known.source;
-    return true;
-}
-
-static int forget(lua_State *lua)
-{
-    for (int i = 0; i < 2; i++) {
-        lua_pushnil(lua);
-        lua_setfield(lua, LUA_REGISTRYINDEX, known_keys[i]);
-    }
-    return 0;
-}
-
-void scripts_forget(struct scripts *scripts)
-{
-    (void)protect(scripts, forget, NULL);
-}
-
 /* -- Creation and release ---------------------------------------------------------------------- */
 
-static int open_library(lua_State *lua)
+static int open_interpreter(lua_State *lua)
 {
+    script_open_globals(lua);
     script_open_library(lua);
+    drop_functions(lua);
+    lua_pushcfunction(lua, run);
+    lua_rawseti(lua, LUA_REGISTRYINDEX, KEPT_RUN);
+    lua_pushcfunction(lua, explain);
+    lua_rawseti(lua, LUA_REGISTRYINDEX, KEPT_EXPLAIN);
     return 0;
 }
 
@@ -505,9 +447,10 @@ struct scripts *scripts_new(const struct script_host *host, size_t memory_max)
     if (scripts == NULL)
         return NULL;
     scripts->host = *host;
+    scripts->seed = host->seed;
     scripts->memory_max = memory_max;
     scripts->lua = lua_newstate(allocate, scripts);
-    if (scripts->lua == NULL || !protect(scripts, open_library, NULL)) {
+    if (scripts->lua == NULL || lua_cpcall(scripts->lua, open_interpreter, NULL) != 0) {
         scripts_free(scripts);
         return NULL;
     }
@@ -520,6 +463,8 @@ void scripts_free(struct scripts *scripts)
         return;
     if (scripts->lua != NULL)
         lua_close(scripts->lua);
+    blocks_release(&scripts->blocks);
+    scripts_forget(scripts);
     buffer_release(&scripts->heard);
     free(scripts->arguments);
     free(scripts);

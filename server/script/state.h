@@ -1,7 +1,10 @@
-/* The inside of the interpreter, shared by its files: run.c (runs and their limits), redis.c
- * (redis.call and answers), first_line.c (`#!lua`), library.c (other names of a script), pattern.c
- * (string.find and similar), json.c and json_encode.c (cjson), bit.c, msgpack.c and struct.c (libraries of these
- * names). Private to server/script/.
+/* The inside of the interpreter, shared by its files. Private to server/script/.
+ *
+ *     run.c          runs and their limits        known.c         sources by their hashes
+ *     globals.c      what a run can reach         library.c       the names that it finds there
+ *     redis.c        redis.call and answers       first_line.c    `#!lua`
+ *     pattern.c      string.find and similar      json*.c         cjson
+ *     bit.c, msgpack.c, struct.c: the libraries of these names
  *
  * Errors of Lua are jumps. So a function must not own memory while it calls Lua: the memory must
  * belong to struct scripts, or to Lua. */
@@ -10,7 +13,27 @@
 #include <lauxlib.h>
 #include <lua.h>
 
+#include "server/script/blocks.h"
 #include "server/script/script.h"
+
+#define KNOWN_BUCKET_BITS 10
+
+/* Sources by their hashes. */
+struct known {
+    struct known_source *buckets[1u << KNOWN_BUCKET_BITS];
+    size_t bytes;
+};
+
+/* What outlives a run, by its index in Lua's registry. */
+enum kept {
+    KEPT_NAMES = 1, /* the globals by their names; for a library, the metatable of its views */
+    KEPT_GLOBALS_METATABLE,
+    KEPT_NEW_CJSON, /* cjson.new */
+    KEPT_FUNCTIONS, /* compiled scripts by their sources */
+    KEPT_RUN,       /* functions of run.c: to push a function of C would allocate */
+    KEPT_EXPLAIN,
+    KEPT_ERROR, /* of the last script_check_source() */
+};
 
 struct scripts {
     struct script_host host;
@@ -18,6 +41,10 @@ struct scripts {
     size_t bytes, memory_max; /* in use by Lua, and the limit during a run */
     uint32_t frees;
     int cycles_left; /* garbage collection cycles: see scripts_clean() */
+    struct blocks blocks;
+    struct known loaded, seen; /* by SCRIPT LOAD, and by EVAL */
+    size_t compiled_bytes;     /* of KEPT_FUNCTIONS */
+    uint64_t seed;             /* of the last run */
 
     /* The current run. */
     const struct script *script; /* NULL: none */
@@ -52,19 +79,34 @@ static inline uint64_t script_steps_to_find(size_t size)
     return size < 32 ? 1 : 32;
 }
 void script_end(lua_State *lua, const char *limit);
-extern const char script_out_of_memory[]; /* a limit */
+extern const char script_out_of_memory[], script_too_long[]; /* limits */
 /* Raises an error in Redis's form: a table with `err`. */
 int script_raise(lua_State *lua, const char *text);
 
-/* library.c: the first is called once, for a new interpreter. The second is called for each run,
- * and leaves a table of globals on the stack. */
-void script_open_library(lua_State *lua);
+/* NULL if the source compiles; or the error, borrowed until the next call. */
+const char *script_check_source(struct scripts *scripts, const char *source, size_t size);
+
+/* globals.c. For a new interpreter: no names yet. */
+void script_open_globals(lua_State *lua);
+/* Pops a value, which later runs find under this name; nil removes the name. */
+void script_set_global(lua_State *lua, const char *name);
+/* Pushes the globals of the current run. */
 void script_push_globals(lua_State *lua);
+/* To be called before raw access to the keys of a script's value, or to its metatable. */
+void script_unshare(lua_State *lua, int index);
+
+/* library.c: sets all globals of a new interpreter, except for cjson, which is set whenever a
+ * script misses it. */
+void script_open_library(lua_State *lua);
+void script_open_cjson(lua_State *lua);
 
 /* redis.c */
 extern const luaL_Reg script_redis_functions[];
 void script_add_constants(lua_State *lua); /* to the table on top of the stack */
 void script_put_result(lua_State *lua);    /* from the value on top of the stack */
+#define SCRIPT_NUMBER_SIZE 32
+/* As "%.*g" with 1 to 17 digits, but quick for whole numbers. Returns the size; adds no NUL. */
+size_t script_print_number(lua_Number number, int digits, char text[SCRIPT_NUMBER_SIZE]);
 
 /* pattern.c: string.find, match, gmatch, gsub */
 extern const luaL_Reg script_pattern_functions[];

@@ -132,6 +132,7 @@ endif
 
 script_tests = {
   'script': [kv_op_text, script_lib, client_lib, kv_lib, leaf_lib],
+  'script_isolation': [script_lib, client_lib, kv_lib, leaf_lib],
   'script_library': [script_lib, client_lib, kv_lib, leaf_lib],
   'script_without_cjson': [script_lib, client_lib, kv_lib, leaf_lib],
 }

@@ -540,27 +540,6 @@ START_TEST(scripts_may_share_their_time)
 }
 END_TEST
 
-START_TEST(a_script_leaves_nothing_for_the_next)
-{
-    struct host host;
-    struct told told = { 0 }, next = { 0 };
-
-    host_start(&host);
-    answer_of(&host,
-              "string.rep = nil table.insert = 1 redis.call = error rawset(_G, 'x', 1) "
-              "math.randomseed(5) cjson.encode = nil return x",
-              &told);
-    ck_assert_str_eq(told.text, "1");
-    answer_of(
-        &host,
-        "return {type(string.rep), type(table.insert), type(cjson.encode), rawget(_G, 'x') or 0, "
-        "redis.call('set', 'k', 'v')}",
-        &next);
-    ck_assert_str_eq(next.text, "[\"function\" \"function\" \"function\" 0 OK]");
-    scripts_free(host.scripts);
-}
-END_TEST
-
 START_TEST(each_run_draws_other_numbers_even_after_a_seed)
 {
     struct host host;
@@ -632,6 +611,39 @@ START_TEST(scripts_are_known_by_their_hash)
 }
 END_TEST
 
+static bool knows(struct host *host, const char *source)
+{
+    char text[SHA1_TEXT_SIZE + 1];
+    struct kv_argument found;
+
+    sha1_text(source, strlen(source), text);
+    const struct kv_argument hash = { (const uint8_t *)text, SHA1_TEXT_SIZE };
+    return scripts_find(host->scripts, &hash, &found) && is(&found, source);
+}
+
+START_TEST(known_scripts_have_a_bound)
+{
+    struct host host;
+    char source[32];
+
+    host_start(&host);
+    ck_assert_ptr_null(scripts_learn(host.scripts, "", 0, false));
+    for (int i = 0; i < 100000; i++) /* the same one counts once */
+        ck_assert_ptr_null(scripts_learn(host.scripts, "return 0", 8, false));
+    ck_assert(knows(&host, ""));
+    for (int i = 1; i < 40000; i++) { /* short ones count for the memory that they take */
+        snprintf(source, sizeof source, "return %d", i);
+        ck_assert_ptr_null(scripts_learn(host.scripts, source, strlen(source), false));
+        ck_assert(i != 10000 || (knows(&host, "return 1") && knows(&host, "return 5000")));
+    }
+    ck_assert(knows(&host, source));
+    ck_assert(!knows(&host, ""));
+    scripts_forget(host.scripts);
+    ck_assert(!knows(&host, source));
+    scripts_free(host.scripts);
+}
+END_TEST
+
 START_TEST(the_hash_is_sha1)
 {
     static const struct {
@@ -672,10 +684,10 @@ int main(void)
     tcase_add_loop_test(tc, a_script_can_be_ended_in_a_pause, 0, sizeof sliced / sizeof sliced[0]);
     tcase_add_test(tc, the_host_breathes_while_much_is_freed);
     tcase_add_test(tc, scripts_may_share_their_time);
-    tcase_add_test(tc, a_script_leaves_nothing_for_the_next);
     tcase_add_test(tc, each_run_draws_other_numbers_even_after_a_seed);
     tcase_add_test(tc, a_table_within_itself_has_an_end);
     tcase_add_test(tc, scripts_are_known_by_their_hash);
+    tcase_add_test(tc, known_scripts_have_a_bound);
     tcase_add_test(tc, the_hash_is_sha1);
 
     Suite *suite = suite_create("script");

@@ -28,8 +28,7 @@ static void put_words(struct resp_printed *printed, const char *words)
     memcpy(printed->head, words, printed->head_size);
 }
 
-/* Writes at most 20 bytes, and returns how many. */
-static uint32_t print_number(uint8_t *text, int64_t number)
+uint32_t resp_print_number(uint8_t *text, int64_t number)
 {
     uint64_t rest = number < 0 ? 0 - (uint64_t)number : (uint64_t)number;
     uint32_t size = number < 0 ? 2 : 1;
@@ -54,7 +53,7 @@ static void end_line(struct resp_printed *printed, size_t size)
 static void put_number(struct resp_printed *printed, char mark, int64_t number)
 {
     printed->head[0] = (uint8_t)mark;
-    end_line(printed, 1 + print_number(printed->head + 1, number));
+    end_line(printed, 1 + resp_print_number(printed->head + 1, number));
 }
 
 /* Prints a single line: replaces control characters, and leaves room for the line end. */
@@ -150,7 +149,7 @@ static uint32_t print_fraction(uint8_t *text, uint64_t bits, uint32_t point)
 {
     const uint64_t one = UINT64_C(2) << point; /* counted in halves of the last bit */
     uint64_t rest = 2 * bits % one, margin = 1, digit;
-    uint32_t size = print_number(text, (int64_t)(bits >> point));
+    uint32_t size = resp_print_number(text, (int64_t)(bits >> point));
 
     text[size++] = '.';
     do {
@@ -173,7 +172,7 @@ int resp_print_score(const struct kv_reply *answer, char text[RESP_SCORE_MAX])
 
     memcpy(&score, &answer->number, sizeof score);
     if (score > -1e17 && score < 1e17 && (double)(int64_t)score == score)
-        return (int)print_number((uint8_t *)text, (int64_t)score);
+        return (int)resp_print_number((uint8_t *)text, (int64_t)score);
     if (point >= 1 && point <= FRACTION_BITS_MAX) {
         text[0] = '-';
         size = score < 0;
