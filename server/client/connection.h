@@ -64,8 +64,6 @@ struct client {
 
     const struct acl *acl; /* of its user; NULL: everything is allowed */
     uint64_t cookie;
-    /* Elements of the current reply so far, less those that they announce: 1 once it is complete. */
-    uint32_t reply_balance;
     uint8_t holder;
     uint8_t users_known; /* enum users_known */
 

@@ -37,6 +37,7 @@ struct session_facts {
     size_t request_bytes; /* the minimum size of the request that is being received */
     size_t queued_bytes;  /* of the commands since MULTI */
     bool is_in_multi;
+    bool is_in_reply; /* some elements of a reply have been sent */
     bool is_silent;   /* CLIENT REPLY: the current request gets no reply */
     bool is_skipping; /* the rest of a request that was too large is being discarded */
 };
@@ -55,9 +56,10 @@ enum step session_parse(struct client *client, const uint8_t *bytes, size_t size
 
 /* Sends a reply of the node: an error, its status or its members. */
 void session_put_reply(struct client *client, const struct reply *reply);
-/* Send the store's reply to an op, element by element, and end it. */
+/* Send the store's reply to an op, element by element, and end it. session_end_reply() returns false
+ * unless the elements were exactly one reply, or none with `noreply`. */
 void session_put_element(struct client *client, const struct kv_reply *answer);
-void session_end_reply(struct client *client);
+bool session_end_reply(struct client *client, bool noreply);
 
 /* These make the automatic retries of client libraries safe (redis/retries.h), and ignore other
  * protocols. Call them before more is received, when the owner keeps a request, and before one is

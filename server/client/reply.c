@@ -167,10 +167,8 @@ static void end_elements(struct client *client, bool noreply)
         const struct reply reply = text_reply_of(clients->elements);
         client_put_reply(client, &reply);
     } else if (client->session != NULL) {
-        if (client->reply_balance != (noreply ? 0 : 1))
+        if (!session_end_reply(client, noreply))
             close_unanswered(client);
-        client->reply_balance = 0;
-        session_end_reply(client);
     } else if (client_is_stream(client)) {
         put_element(client, &(struct forward_codec_element){ .kind = FORWARD_CODEC_END });
         client_queue_flush(client);
@@ -186,7 +184,7 @@ static void end_reply(struct client *client, bool noreply, const struct reply *r
         client_on_users_known(client, reply);
     else if (reply == NULL)
         end_elements(client, noreply);
-    else if (client->session != NULL && client->reply_balance != 0)
+    else if (session_facts(client->session).is_in_reply)
         close_unanswered(client);
     else if (!noreply)
         client_put_reply(client, reply);
@@ -235,23 +233,6 @@ static void collect(void *context, const struct kv_reply *answer)
         clients->elements[clients->element_count++] = fits(client, answer) ? *answer : too_large;
 }
 
-/* How many nested elements this one announces. */
-static uint64_t parts_of(const struct kv_reply *answer)
-{
-    switch (answer->type) {
-    case KV_REPLY_MAP:
-        return 2 * (uint64_t)answer->number;
-    case KV_REPLY_ARRAY:
-    case KV_REPLY_PAIRS:
-    case KV_REPLY_PAIR:
-    case KV_REPLY_STREAMS:
-    case KV_REPLY_STREAM:
-        return (uint64_t)answer->number;
-    default:
-        return 0;
-    }
-}
-
 static void on_element(void *context, const struct kv_reply *answer)
 {
     struct client *client = context;
@@ -265,7 +246,6 @@ static void on_element(void *context, const struct kv_reply *answer)
                                                              .answer = *answer });
         return;
     }
-    client->reply_balance += 1 - (uint32_t)parts_of(answer);
     session_put_element(client, answer);
 }
 

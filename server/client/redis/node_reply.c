@@ -52,10 +52,28 @@ static void note_limit(const struct client *client, enum kv_error error)
     }
 }
 
+/* How many nested elements this one announces. */
+static uint64_t parts_of(const struct kv_reply *answer)
+{
+    switch (answer->type) {
+    case KV_REPLY_MAP:
+        return 2 * (uint64_t)answer->number;
+    case KV_REPLY_ARRAY:
+    case KV_REPLY_PAIRS:
+    case KV_REPLY_PAIR:
+    case KV_REPLY_STREAMS:
+    case KV_REPLY_STREAM:
+        return (uint64_t)answer->number;
+    default:
+        return 0;
+    }
+}
+
 void session_put_element(struct client *client, const struct kv_reply *answer)
 {
     struct kv_reply counted;
 
+    client->session->reply_balance += 1 - parts_of(answer);
     if (answer->type == KV_REPLY_ERROR)
         note_limit(client, answer->error);
     if (answer->form == KV_FORM_SUBSCRIBERS) {
@@ -67,12 +85,14 @@ void session_put_element(struct client *client, const struct kv_reply *answer)
         session_print(client, answer);
 }
 
-void session_end_reply(struct client *client)
+bool session_end_reply(struct client *client, bool noreply)
 {
     struct session *session = client->session;
+    const bool is_complete = session->reply_balance == (noreply ? 0 : 1);
 
-    if (client->is_closing)
-        return;
+    session->reply_balance = 0;
+    if (!is_complete || client->is_closing)
+        return is_complete;
     if (session->asked.count > 0 && session->on_reply != NULL)
         session->on_reply(client);
     else if (session->asked.count > 0)
@@ -81,4 +101,5 @@ void session_end_reply(struct client *client)
     session->is_muted = false;
     session_forget_own(session);
     client_queue_flush(client);
+    return true;
 }

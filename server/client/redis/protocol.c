@@ -139,6 +139,7 @@ struct session_facts session_facts(const struct session *session)
         .request_bytes = session->whole,
         .queued_bytes = session->queued.size,
         .is_in_multi = session->is_in_multi,
+        .is_in_reply = session->reply_balance != 0,
         .is_silent = session_is_silent(session),
         .is_skipping = resp_has_rest(&session->rest),
     };

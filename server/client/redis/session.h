@@ -36,6 +36,8 @@ struct session {
     struct resp_rest rest;
     char name[SESSION_NAME_MAX + 1], library[SESSION_NAME_MAX + 1];
 
+    /* Elements of the current reply so far, less those that they announce: 1 once it is complete. */
+    uint64_t reply_balance;
     size_t whole; /* minimum size of the current request, so that it is read at once */
     bool
         select_failed; /* SELECT has failed, and the client has not yet selected another database */
