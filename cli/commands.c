@@ -199,7 +199,7 @@ const struct cli_exit_row cli_exits[] = {
     { CLI_DONE, "done" },
     { CLI_NO, "the answer is no: no such key, another version, something is wrong, refused" },
     { CLI_NOT_DONE, "not possible now, and nothing has changed: no node answers, no majority" },
-    { CLI_UNCERTAIN, "unknown whether a write was carried out" },
+    { CLI_UNCERTAIN, "unknown whether a write took effect" },
     { CLI_MISUSED, "the command line, or a file that it names, is wrong" },
 };
 const int cli_exit_count = sizeof cli_exits / sizeof cli_exits[0];

@@ -10,7 +10,7 @@
 
 /* -- Life -------------------------------------------------------------------------------------- */
 
-/* The store does not change while the draft borrows it, so values outside its slabs need no
+/* The store does not change while the overlay borrows it, so values outside its slabs need no
  * copy. */
 static void *keep(void *context, const uint8_t *bytes, size_t size)
 {

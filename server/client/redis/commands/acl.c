@@ -1,4 +1,4 @@
-/* ACL: users and their rights (acl.h). SETUSER and DELUSER are calls to the store; the rest is
+/* ACL: users and their permissions (auth/acl.h). SETUSER and DELUSER are ops for the store; the rest is
  * answered by this node, from what it has applied. */
 #include <stdio.h>
 #include <stdlib.h>
@@ -217,7 +217,7 @@ static void reply_user(struct client *client, const struct acl *rights)
 static enum step list_all(struct client *client, bool only_names)
 {
     const struct users *users = &client->clients->users;
-    const bool is_open = users->fallback == NULL; /* the default user has no rights to be read */
+    const bool is_open = users->fallback == NULL; /* the default user has no rules to list */
     bool was_told = !is_open;
 
     session_reply_array(client, users->count + is_open);
