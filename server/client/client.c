@@ -37,7 +37,7 @@ _Static_assert(REQUEST_HOST_SIZE_MAX == OS_HOST_MAX - 1, "a request names any ho
 #define NOTE_AGAIN_NS UINT64_C(60000000000)
 #define STALL_GRACE_NS 1000000000u /* how long a slow reader may hold memory that others need */
 #define SMALL_REPLY_BYTES 128u     /* the reply to a request that returns no value */
-#define STREAM_SHARE 16u           /* a forward channel has many clients, and 16 shares */
+#define CHANNEL_SHARE 16u          /* a forward channel has many clients, and 16 shares */
 #define HELD_NS 20000000u          /* a held write is offered again after this at the latest */
 /* A request is parsed again each time it is offered. So a large one that has to wait pauses for
  * LARGE_PAUSES times as long as that took. */
@@ -78,8 +78,8 @@ const char *client_name(const struct client *client, char name[CLIENT_NAME_MAX])
     char text[64] = "(gone)";
     struct os_address address;
 
-    if (client->stream != NULL)
-        snprintf(text, sizeof text, "a client of node %" PRIu32, client->stream->ways.node);
+    if (client->channel != NULL)
+        snprintf(text, sizeof text, "a client of node %" PRIu32, client->channel->ways.node);
     else if (os_peer_address(client->clients->os, client->source.fd, &address) == 0)
         os_address_format(&address, text, sizeof text);
     const char *own = session_facts(client->session).name;
@@ -115,7 +115,7 @@ static bool may_ask_more(const struct client *client)
     const struct clients *clients = client->clients;
 
     return client->outstanding < clients->limits.pipeline ||
-           (client_is_stream(client) &&
+           (client_is_forwarded(client) &&
             client->outstanding < clients->output_max / 4 / SMALL_REPLY_BYTES);
 }
 
@@ -201,8 +201,8 @@ static bool has_unfinished_request(const struct client *client)
 {
     size_t size = client->input_end - client->input_start;
     bool has_part = size > 0 && size < client->input_need;
-    /* A stream has no time-out: it is as fast as the link to the other node. */
-    return !client->is_ending && !client->is_closing && !client_is_stream(client) &&
+    /* A forward channel has no time-out: it is as fast as the link to the other node. */
+    return !client->is_ending && !client->is_closing && !client_is_forwarded(client) &&
            (has_part || client->swallow != 0 || transport_is_handshaking(client));
 }
 
@@ -258,7 +258,7 @@ struct served {
 static void run_client(struct client *client, struct input_budget *total, struct served *served)
 {
     struct clients *clients = client->clients;
-    uint32_t share = client_is_stream(client) ? STREAM_SHARE : 1;
+    uint32_t share = client_is_forwarded(client) ? CHANNEL_SHARE : 1;
     const struct input_budget given = { share * CLIENT_TURN_BYTES, share * CLIENT_TURN_REQUESTS };
     struct input_budget budget = given;
     if (is_linked(&client->in_lingering)) {
@@ -589,7 +589,7 @@ void clients_list_plain(const struct clients *clients, char text[CLIENTS_PLAIN_T
          at != &clients->all && seen < CLIENTS_PLAIN_MAX; at = at->previous) {
         const struct client *client = CONTAINER_OF(at, struct client, in_all);
         char name[CLIENT_NAME_MAX], host[PASSWORD_HOST_MAX];
-        if (!client->is_open || client->tls != NULL || client_is_stream(client) ||
+        if (!client->is_open || client->tls != NULL || client_is_forwarded(client) ||
             !client->has_protocol)
             continue;
         client_cut_host(client_name(client, name), host);

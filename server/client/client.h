@@ -259,26 +259,26 @@ void client_set_cookie(struct client *client, uint64_t cookie);
 uint8_t client_holder(const struct client *client);
 void client_set_holder(struct client *client, uint8_t holder);
 
-/* -- Streams: the clients of other nodes (transport.h, forward_codec.h) -------------------------------- */
+/* -- Forward channels: the clients of other nodes (transport.h, forward_codec.h) --------------- */
 
 /* Opens a connection without a socket. Returns NULL if out of memory. The owner may use it until
  * `on_end`. */
-struct client *clients_open(struct clients *clients, const struct clients_stream *stream);
+struct client *clients_open(struct clients *clients, const struct clients_channel *channel);
 /* Adds bytes of requests. Returns false if out of memory. */
 bool client_feed(struct client *client, const void *bytes, size_t size);
-/* No more bytes will come: the stream ends when everything is answered. */
+/* No more bytes will come: the channel ends when everything is answered. */
 void client_hang_up(struct client *client);
-/* Takes no more requests: the stream ends when those that were taken are answered. */
+/* Takes no more requests: the channel ends when those that were taken are answered. */
 void client_refuse_more(struct client *client);
 /* Whether the client speaks RESP, and so expects that every node serves it. */
 bool client_speaks_resp(const struct client *client);
-/* Whether the connection is a stream. */
-bool client_is_stream(const struct client *client);
-/* How many requests of the stream the owner has taken, without the current one. */
-uint64_t client_stream_taken(const struct client *client);
-/* The `context` that the owner passed with the stream. */
-void *client_stream_context(const struct client *client);
-/* Tries again to send a stream's replies. Streams have no event for becoming writable. */
+/* Whether the connection is a forward channel. */
+bool client_is_forwarded(const struct client *client);
+/* How many requests of the channel the owner has taken, without the current one. */
+uint64_t client_channel_taken(const struct client *client);
+/* The `context` that the owner passed with the channel. */
+void *client_channel_context(const struct client *client);
+/* Tries again to send a forward channel's replies. Channels have no event for becoming writable. */
 void client_retry(struct client *client);
 
 struct clients_stats {

@@ -22,7 +22,7 @@ void client_free(struct client *client)
 {
     list_remove(&client->in_all);
     session_free(client->session);
-    free(client->stream);
+    free(client->channel);
     free(client);
 }
 
@@ -45,7 +45,7 @@ void client_close(struct client *client)
         session_close(client);
         client_thaw(client);
     }
-    clients->stats.clients -= !client_is_stream(client);
+    clients->stats.clients -= !client_is_forwarded(client);
     client_leave_operators(client);
     clients->accept_paused_ns = 0; /* a descriptor is free again */
     if (client->outstanding == 0)
@@ -109,8 +109,8 @@ void client_drop_input(struct client *client)
 
 void client_close_or_linger(struct client *client)
 {
-    if (client->is_closing || client->is_at_end || client_is_stream(client))
-        client_close(client); /* the end of a stream loses no replies */
+    if (client->is_closing || client->is_at_end || client_is_forwarded(client))
+        client_close(client); /* the end of a forward channel loses no replies */
     else if (!is_linked(&client->in_lingering) && transport_end(client))
         linger(client);
 }

@@ -37,9 +37,9 @@ enum users_known { USERS_NOT_ASKED, USERS_ASKED, USERS_KNOWN, USERS_UNKNOWN };
 struct client {
     struct clients *clients;
     uint64_t id, request_number;
-    struct reactor_source source; /* its socket */
-    struct stream *stream;        /* instead of a socket; or NULL */
-    struct encryption *tls;       /* of the socket; or NULL */
+    struct reactor_source source;    /* its socket */
+    struct forward_channel *channel; /* instead of a socket; or NULL */
+    struct encryption *tls;          /* of the socket; or NULL */
     struct list_link in_all, in_work, in_flush, in_unfinished, in_stalled, in_lingering,
         in_operators;
 
@@ -163,7 +163,7 @@ struct clients {
     struct redis *redis; /* protocol.h */
 };
 
-/* Limits for one connection in a turn, and for all together. A stream has the share of several
+/* Limits for one connection in a turn, and for all together. A forward channel has the share of several
  * connections. */
 #define CLIENT_TURN_BYTES 65536u
 #define CLIENT_TURN_REQUESTS 256u
@@ -198,7 +198,7 @@ void client_note_once(const struct client *client, const char *message, const ch
  * count all events. Returns false if it did not log. */
 bool clients_note(struct clients *clients, const char *message, const char *why);
 
-/* Creates an open connection and adds it to `all`. The caller gives it a socket or a stream.
+/* Creates an open connection and adds it to `all`. The caller gives it a socket or a forward channel.
  * Returns NULL if out of memory. */
 struct client *client_new(struct clients *clients);
 

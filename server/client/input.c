@@ -199,7 +199,7 @@ static enum step offer(struct client *client, struct request *request)
                                             .error = REPLY_REFUSED,
                                             .text = CLIENT_TOO_LARGE_FOR_OLDER };
     const struct clients *clients = client->clients;
-    const bool is_text = client->session == NULL && !client_is_stream(client);
+    const bool is_text = client->session == NULL && !client_is_forwarded(client);
     struct kv_argument denied;
     const char *why = is_text ? acl_check_text(client->acl, request, &denied) : NULL;
     struct reply refusal = { .type = REPLY_ERROR, .error = REPLY_REFUSED, .text = why };
@@ -209,8 +209,8 @@ static enum step offer(struct client *client, struct request *request)
         acl_log_add(client, acl_denial_reason(why), &denied, NULL);
     if (why != NULL || !retries_allow(client, request, &refusal))
         return refuse(client, request, &refusal);
-    /* The node at the other end of a stream has checked it, and may know the level sooner. */
-    if (clients->level < ENTRY_LEVEL_0_3 && !client_is_stream(client) &&
+    /* The node at the other end of a forward channel has checked it, and may know the level sooner. */
+    if (clients->level < ENTRY_LEVEL_0_3 && !client_is_forwarded(client) &&
         client_is_too_large_for_older(request))
         return clients->level_soon >= ENTRY_LEVEL_0_3 && !clients->is_stopped
                    ? STEP_HELD
@@ -243,7 +243,7 @@ enum step input_offer(struct client *client, const struct request *request)
     if (!client->is_trusted || request->type == REQUEST_AUTH)
         return ask_for_password(client, request);
     struct request offered = *request;
-    if (!client_is_stream(client))
+    if (!client_is_forwarded(client))
         offered.acl_hash = client_acl_hash(client);
     return offer(client, &offered);
 }
@@ -320,7 +320,7 @@ static enum step parse_forwarded(struct client *client, const uint8_t *bytes, si
         client->input_need = needed;
         return STEP_NEEDS;
     case FORWARD_CODEC_BROKEN:
-        client->stream->taken++; /* otherwise it would be sent again */
+        client->channel->taken++; /* otherwise it would be sent again */
         client_close_later(client, "another node has sent what is no request",
                            &client->clients->stats.malformed);
         return STEP_ENDS;
@@ -330,7 +330,7 @@ static enum step parse_forwarded(struct client *client, const uint8_t *bytes, si
     enum step step = input_offer(client, &request);
     if (step == STEP_DONE) {
         *used = needed;
-        client->stream->taken++;
+        client->channel->taken++;
     }
     return step;
 }
@@ -380,7 +380,7 @@ static enum step parse_one(struct client *client, const uint8_t *bytes, size_t s
         if (step != STEP_DONE)
             return step;
     }
-    if (client_is_stream(client))
+    if (client_is_forwarded(client))
         return parse_forwarded(client, bytes, size, used);
     return client->session != NULL ? session_parse(client, bytes, size, used)
                                    : parse_text(client, bytes, size, used);
@@ -431,11 +431,11 @@ static enum step parse_all(struct client *client, const uint8_t *bytes, size_t s
 
 /* -- Leftovers --------------------------------------------------------------------------------- */
 
-/* How much of a buffer counts as memory for clients. The node at the other end of a stream has taken
+/* How much of a buffer counts as memory for clients. The node at the other end of a forward channel has taken
  * the request by its own limits, and would send it again and again if it did not fit here. */
 static size_t counted(const struct client *client, size_t capacity)
 {
-    return capacity > LARGE_INPUT_SIZE && client_is_stream(client) ? LARGE_INPUT_SIZE : capacity;
+    return capacity > LARGE_INPUT_SIZE && client_is_forwarded(client) ? LARGE_INPUT_SIZE : capacity;
 }
 
 void input_release(struct client *client)
@@ -593,14 +593,14 @@ static enum step receive_in_place(struct client *client, struct input_budget *bu
 /* -- The run ----------------------------------------------------------------------------------- */
 
 /* Answers a request that will never be complete: the client learns what was missing. If the rest of
- * the request was to be skipped, it is already answered. In a stream, the other node sends the
+ * the request was to be skipped, it is already answered. In a forward channel, the other node sends the
  * request to the next leader. */
 static void answer_unfinished(struct client *client)
 {
     uint32_t limit_ms = client->clients->limits.request_timeout_ms;
     char missing[TEXT_MISSING_MAX], text[TEXT_MISSING_MAX + 64];
     struct reply reply = { .type = REPLY_ERROR, .error = REPLY_MALFORMED, .text = text };
-    if (leftover_size(client) == 0 || client->swallow != 0 || client_is_stream(client) ||
+    if (leftover_size(client) == 0 || client->swallow != 0 || client_is_forwarded(client) ||
         session_facts(client->session).is_skipping)
         return;
     if (client->session != NULL)

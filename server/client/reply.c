@@ -169,7 +169,7 @@ static void end_elements(struct client *client, bool noreply)
     } else if (client->session != NULL) {
         if (!session_end_reply(client, noreply))
             close_unanswered(client);
-    } else if (client_is_stream(client)) {
+    } else if (client_is_forwarded(client)) {
         put_element(client, &(struct forward_codec_element){ .kind = FORWARD_CODEC_END });
         client_queue_flush(client);
     } else if (!noreply) {
@@ -196,7 +196,7 @@ void client_put_reply(struct client *client, const struct reply *reply)
 
     if (client->is_closing)
         return;
-    if (client_is_stream(client)) {
+    if (client_is_forwarded(client)) {
         put_element(client, &(struct forward_codec_element){ .kind = FORWARD_CODEC_REPLY,
                                                              .reply = *reply });
     } else if (client->session != NULL) {
@@ -241,7 +241,7 @@ static void on_element(void *context, const struct kv_reply *answer)
         return;
     if (!fits(client, answer))
         answer = &too_large;
-    if (client_is_stream(client)) {
+    if (client_is_forwarded(client)) {
         put_element(client, &(struct forward_codec_element){ .kind = FORWARD_CODEC_ELEMENT,
                                                              .answer = *answer });
         return;
@@ -251,7 +251,7 @@ static void on_element(void *context, const struct kv_reply *answer)
 
 struct kv_listener client_listener(struct client *client)
 {
-    bool is_text = client->session == NULL && !client_is_stream(client);
+    bool is_text = client->session == NULL && !client_is_forwarded(client);
 
     return (struct kv_listener){ .tell = is_text ? collect : on_element, .context = client };
 }

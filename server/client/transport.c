@@ -10,19 +10,19 @@ bool client_speaks_resp(const struct client *client)
     return client->session != NULL;
 }
 
-bool client_is_stream(const struct client *client)
+bool client_is_forwarded(const struct client *client)
 {
-    return client->stream != NULL;
+    return client->channel != NULL;
 }
 
-uint64_t client_stream_taken(const struct client *client)
+uint64_t client_channel_taken(const struct client *client)
 {
-    return client->stream->taken;
+    return client->channel->taken;
 }
 
-void *client_stream_context(const struct client *client)
+void *client_channel_context(const struct client *client)
 {
-    return client->stream->ways.context;
+    return client->channel->ways.context;
 }
 
 /* -- Encrypted sockets ------------------------------------------------------------------------- */
@@ -99,11 +99,11 @@ ptrdiff_t transport_receive(struct client *client, void *bytes, size_t size)
 {
     if (client->tls != NULL)
         return receive_tls(client, bytes, size);
-    if (!client_is_stream(client))
+    if (!client_is_forwarded(client))
         return os_recv(client->clients->os, client->source.fd, bytes, size);
-    struct buffer *input = &client->stream->input;
+    struct buffer *input = &client->channel->input;
     if (input->size == 0)
-        return client->stream->has_ended ? 0 : -EAGAIN;
+        return client->channel->has_ended ? 0 : -EAGAIN;
     if (size > input->size)
         size = input->size;
     memcpy(bytes, buffer_front(input), size);
@@ -116,9 +116,9 @@ ptrdiff_t transport_send(struct client *client, const struct iovec *parts, int p
 {
     if (client->tls != NULL)
         return send_tls(client, parts, part_count);
-    if (!client_is_stream(client))
+    if (!client_is_forwarded(client))
         return os_sendv(client->clients->os, client->source.fd, parts, part_count);
-    const struct clients_stream *ways = &client->stream->ways;
+    const struct clients_channel *ways = &client->channel->ways;
     size_t taken = ways->send(ways->context, parts, part_count);
     return taken == 0 ? -EAGAIN : (ptrdiff_t)taken;
 }
@@ -134,15 +134,16 @@ bool transport_end(struct client *client)
 
 void transport_shutdown(struct client *client)
 {
-    if (client_is_stream(client))
-        client->stream->has_ended = true; /* a stream has no client to wait for */
+    if (client_is_forwarded(client))
+        client->channel->has_ended = true; /* a forward channel has no client to wait for */
     else
         os_shutdown(client->clients->os, client->source.fd);
 }
 
 size_t transport_unacknowledged(const struct client *client)
 {
-    return client_is_stream(client) ? 0 : os_unacknowledged(client->clients->os, client->source.fd);
+    return client_is_forwarded(client) ? 0
+                                       : os_unacknowledged(client->clients->os, client->source.fd);
 }
 
 void transport_close(struct client *client)
@@ -155,22 +156,22 @@ void transport_close(struct client *client)
         client->tls = NULL;
         client->clients->stats.encrypted--;
     }
-    if (!client_is_stream(client)) {
+    if (!client_is_forwarded(client)) {
         reactor_remove(client->clients->reactor, &client->source);
         (void)os_close(client->clients->os, client->source.fd);
         return;
     }
-    const struct clients_stream ways = client->stream->ways;
-    buffer_release(&client->stream->input);
-    ways.on_end(ways.context, client->stream->taken);
+    const struct clients_channel ways = client->channel->ways;
+    buffer_release(&client->channel->input);
+    ways.on_end(ways.context, client->channel->taken);
 }
 
-/* -- Streams ----------------------------------------------------------------------------------- */
+/* -- Forward channels -------------------------------------------------------------------------- */
 
-struct client *clients_open(struct clients *clients, const struct clients_stream *stream)
+struct client *clients_open(struct clients *clients, const struct clients_channel *channel)
 {
     struct client *client = client_new(clients);
-    struct stream *made = calloc(1, sizeof *made);
+    struct forward_channel *made = calloc(1, sizeof *made);
 
     if (client == NULL || made == NULL) {
         free(made);
@@ -178,8 +179,8 @@ struct client *clients_open(struct clients *clients, const struct clients_stream
             client_free(client);
         return NULL;
     }
-    made->ways = *stream;
-    client->stream = made;
+    made->ways = *channel;
+    client->channel = made;
     client->has_protocol = client->is_trusted = true;
     client->acl = NULL; /* each request carries its own ACL hash */
     return client;
@@ -187,7 +188,7 @@ struct client *clients_open(struct clients *clients, const struct clients_stream
 
 bool client_feed(struct client *client, const void *bytes, size_t size)
 {
-    struct buffer *input = &client->stream->input;
+    struct buffer *input = &client->channel->input;
 
     if (!buffer_reserve(input, size))
         return false;
@@ -199,14 +200,14 @@ bool client_feed(struct client *client, const void *bytes, size_t size)
 
 void client_hang_up(struct client *client)
 {
-    client->stream->has_ended = true;
+    client->channel->has_ended = true;
     client->is_readable = client->has_hung_up = true;
     client_wake(client);
 }
 
 void client_refuse_more(struct client *client)
 {
-    client->stream->has_ended = true;
+    client->channel->has_ended = true;
     if (!client->is_ending)
         client_end(client);
 }

@@ -1,4 +1,4 @@
-/* The transport of a connection: a socket, plain or encrypted, or a stream from another node, which
+/* The transport of a connection: a socket, plain or encrypted, or a forward channel from another node, which
  * carries the requests of that node's clients (forward_codec.h). Everything else is the same for both. */
 #pragma once
 
@@ -11,19 +11,19 @@
 
 struct client;
 
-/* Where a stream sends its replies. */
-struct clients_stream {
+/* Where a forward channel sends its replies. */
+struct clients_channel {
     void *context;
     uint32_t node; /* the other node */
     /* Returns the number of bytes that were accepted; 0: none now, try again in a later turn. */
     size_t (*send)(void *context, const struct iovec *parts, int part_count);
-    /* Called when the stream is closed, as the last call. `taken`: the number of its requests that
+    /* Called when the channel is closed, as the last call. `taken`: the number of its requests that
      * were passed to the owner. */
     void (*on_end)(void *context, uint64_t taken);
 };
 
-struct stream {
-    struct clients_stream ways;
+struct forward_channel {
+    struct clients_channel ways;
     struct buffer input; /* bytes that transport_receive() has yet to return */
     bool has_ended;      /* no more input will come */
     uint64_t taken;
@@ -52,5 +52,5 @@ bool transport_has_unsent(const struct client *client);
 /* The connection will be closed at the end of the turn, so its memory no longer counts. */
 void transport_give_up(struct client *client);
 size_t transport_unacknowledged(const struct client *client);
-/* Closes the socket, or ends the stream. */
+/* Closes the socket, or ends the channel. */
 void transport_close(struct client *client);

@@ -143,7 +143,7 @@ static void look_up_again(struct client *client)
 {
     const uint32_t before = hash_of(client->acl);
 
-    if (client->acl == &acl_of_password_file || client_is_stream(client))
+    if (client->acl == &acl_of_password_file || client_is_forwarded(client))
         return;
     if (!client->is_trusted) {
         client_begin_login(client); /* its certificate may name a new user */

@@ -3469,7 +3469,7 @@ static void forget_stream(void *context, uint64_t taken)
 /* By it, who copies a large request knows whose it is: the first of a stream too. */
 START_TEST(no_two_requests_have_one_number)
 {
-    const struct clients_stream nowhere = { .send = send_nowhere, .on_end = forget_stream };
+    const struct clients_channel nowhere = { .send = send_nowhere, .on_end = forget_stream };
     world_init(&world, &usual);
     uint64_t one = client_request_number(clients_open(world.clients, &nowhere));
     uint64_t next = client_request_number(clients_open(world.clients, &nowhere));

@@ -93,7 +93,7 @@ void client_note_limit(const struct client *client, const struct kv_op *op, cons
 
     if (session != NULL && session->input != NULL)
         session_note_limit(client, &session->input->arguments[0], error);
-    else if (name != NULL && (session != NULL || client_is_stream(client)))
+    else if (name != NULL && (session != NULL || client_is_forwarded(client)))
         session_note_limit(
             client, &(struct kv_argument){ (const uint8_t *)name, (uint32_t)strlen(name) }, error);
 }

@@ -24,8 +24,7 @@
 #define NEXT_WRITE_NS 50000000u
 #define SCRIPT_REPLY_BYTES 16384 /* an estimate: the real size is known only after the run */
 
-    static uint64_t
-    uncommitted_bytes(const struct node *node)
+static uint64_t uncommitted_bytes(const struct node *node)
 {
     const struct raft *raft = &node->raft;
 
@@ -199,8 +198,9 @@ static bool waits_at_limit(const struct node *node, const struct client *client,
     const uint64_t limit = node->config->limits.uncommitted_bytes;
 
     return request->noreply || request->may_be_held ||
-           (!node->commits.are_stalled && (client_speaks_resp(client) || client_is_stream(client) ||
-                                           size > limit || uncommitted_bytes(node) > limit));
+           (!node->commits.are_stalled &&
+            (client_speaks_resp(client) || client_is_forwarded(client) || size > limit ||
+             uncommitted_bytes(node) > limit));
 }
 
 /* Among held writes, the one whose connection was served longest ago goes first. Otherwise small

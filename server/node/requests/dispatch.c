@@ -229,7 +229,7 @@ static bool may_hold(struct client *client, enum node_holder holder)
 static enum client_verdict take_as_follower(struct node *node, struct client *client,
                                             const struct request *request)
 {
-    if (client_is_stream(client))
+    if (client_is_forwarded(client))
         return CLIENT_HELD; /* the channel ends soon, and its sender retries with the next leader */
     if (script_is_kill(request))
         return client_outstanding(client) == 0 ? node_forward_kill(node, client, request)
@@ -264,10 +264,10 @@ enum client_verdict node_on_request(void *context, struct client *client,
         return CLIENT_HELD;
     if (leads && node->long_script.requests.count > 0 && node_is_held_by_script(request))
         return node_hold_for_script(node, client, request);
-    if (client_is_stream(client) && request->type != REQUEST_INDEX &&
+    if (client_is_forwarded(client) && request->type != REQUEST_INDEX &&
         !node_acl_is_current(node, request->acl_hash))
         return node_reply_error(client, request, node_acl_changed_error);
-    if (request->type == REQUEST_SCRIPT && !client_is_stream(client)) {
+    if (request->type == REQUEST_SCRIPT && !client_is_forwarded(client)) {
         const char *error = node_resolve_scripts(node, request, &resolved);
         if (error != NULL)
             return node_reply_error(client, request, error);

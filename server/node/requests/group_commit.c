@@ -10,7 +10,7 @@ static bool is_of_many(const struct node *node, const struct client *client)
 {
     uint64_t last_write = client_cookie(client);
 
-    return client_is_stream(client) && last_write >= node->pending.batch_first &&
+    return client_is_forwarded(client) && last_write >= node->pending.batch_first &&
            last_write < node->pending.batch_last;
 }
 

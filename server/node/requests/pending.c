@@ -34,7 +34,7 @@ void node_complete_pending(struct node *node, const struct pending_request *pend
 {
     assert(node->pending.count > 0);
     node->pending.count--;
-    if (!client_is_stream(pending->client)) /* the forwarding node times a forwarded request */
+    if (!client_is_forwarded(pending->client)) /* the forwarding node times a forwarded request */
         node_time_request(node, pending->kind, pending->asked_ns);
     client_complete(pending->client, pending->noreply, reply);
 }
@@ -80,7 +80,7 @@ struct pending_request node_make_pending(struct node *node, struct client *clien
         .type = request->type & 0xffu,
         .noreply = request->noreply,
         .is_for_this_node = request->is_for_this_node,
-        .acl_hash = client_is_stream(client) ? request->acl_hash : client_acl_hash(client),
+        .acl_hash = client_is_forwarded(client) ? request->acl_hash : client_acl_hash(client),
     };
 }
 
@@ -171,7 +171,7 @@ void node_add_write(struct node *node, struct client *client, const struct reque
     size_t size = kv_record_size(record);
 
     node_group_add(node, client,
-                   client_is_stream(client) || client_cookie(client) != state->batch_last);
+                   client_is_forwarded(client) || client_cookie(client) != state->batch_last);
     count_record(state, size, cost);
     state->sources += cost->sources;
     if (node_is_large(record)) {

@@ -192,7 +192,7 @@ static bool is_of_user(const struct client *client, const struct kv_argument *us
 {
     const char *name = client_user(client);
 
-    return client->is_open && !client->is_ending && !client_is_stream(client) &&
+    return client->is_open && !client->is_ending && !client_is_forwarded(client) &&
            strlen(name) == user->size && memcmp(name, user->bytes, user->size) == 0;
 }
 

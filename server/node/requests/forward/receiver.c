@@ -140,25 +140,25 @@ static bool is_newest(struct node *node, uint32_t from, uint64_t number)
 
 uint32_t node_channel_from(const struct client *client)
 {
-    const struct node_channel *channel = client_stream_context(client);
+    const struct node_channel *channel = client_channel_context(client);
 
     return channel->from;
 }
 
 void node_identify(const struct client *client, struct kv_record *record)
 {
-    if (!client_is_stream(client))
+    if (!client_is_forwarded(client))
         return;
-    const struct node_channel *channel = client_stream_context(client);
+    const struct node_channel *channel = client_channel_context(client);
     record->has_identity = true;
     record->client = channel->identity;
-    record->sequence = client_stream_taken(client);
+    record->sequence = client_channel_taken(client);
 }
 
 bool node_channel_has_log(const struct node *node, const struct client *client)
 {
     const struct node_channel *channel =
-        client_is_stream(client) ? client_stream_context(client) : NULL;
+        client_is_forwarded(client) ? client_channel_context(client) : NULL;
 
     return channel != NULL && node->raft.role != RAFT_LEADER;
 }
@@ -191,7 +191,7 @@ static struct node_channel *begin(struct node *node, uint32_t from,
                                   const struct peer_channel *piece)
 {
     struct node_channel *channel = may_begin(node, piece) ? add(node, from, piece) : NULL;
-    const struct clients_stream ways = {
+    const struct clients_channel ways = {
         .context = channel,
         .node = from,
         .send = send_replies,

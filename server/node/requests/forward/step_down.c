@@ -63,7 +63,7 @@ static void put(struct node *node, struct collected *collected, const struct req
 static bool is_kept(const struct node *node, const struct pending_request *pending,
                     const struct records *records)
 {
-    return pending->client != NULL && !client_is_stream(pending->client) &&
+    return pending->client != NULL && !client_is_forwarded(pending->client) &&
            (pending->type == REQUEST_OP || pending->type == REQUEST_SCRIPT) &&
            (node_serves(node, pending->client) || pending->is_write ||
             pending->after >= node->pending.batch_first || records->bytes != NULL);

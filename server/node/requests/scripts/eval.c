@@ -261,7 +261,7 @@ static bool has_seen_ahead(const struct node *node)
  * with the script's writes (in_doubt.h). */
 static void log_reply(struct node *node, const struct client *client, const struct buffer *reply)
 {
-    if (client_is_stream(client) && reply->size <= SCRIPT_LOGGED_BYTES_MAX &&
+    if (client_is_forwarded(client) && reply->size <= SCRIPT_LOGGED_BYTES_MAX &&
         node_may_log_literal(node, reply->size))
         node_log_literal(node, buffer_front(reply), reply->size);
 }
@@ -315,7 +315,7 @@ static void push(struct node *node, struct pending_list *list, struct pending_re
                  const struct request *request, const struct buffer *reply)
 {
     const struct forward_codec_request kept = forward_codec_make_request(request);
-    uint32_t front = client_is_stream(pending->client) ? sizeof front : (uint32_t)kept.size;
+    uint32_t front = client_is_forwarded(pending->client) ? sizeof front : (uint32_t)kept.size;
 
     pending->size = front + (uint32_t)reply->size;
     uint8_t *bytes = pending_list_add(list, pending);

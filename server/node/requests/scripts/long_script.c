@@ -183,7 +183,7 @@ static void give_up(struct node *node)
 {
     struct pending_request *pending = &node->long_script.requests.items[0];
 
-    if (client_is_stream(pending->client)) {
+    if (client_is_forwarded(pending->client)) {
         client_refuse_more(pending->client);
         pending->noreply = true;
     }
@@ -298,7 +298,7 @@ enum client_verdict node_hold_for_script(struct node *node, struct client *clien
 {
     if (!node->long_script.is_busy || request->noreply || request->may_be_held)
         return CLIENT_HELD;
-    if (!client_speaks_resp(client) && !client_is_stream(client))
+    if (!client_speaks_resp(client) && !client_is_forwarded(client))
         return node_refuse(client, request, REPLY_BUSY, &SCRIPT_BUSY[sizeof "BUSY"],
                            &node->counters.busy);
     const enum client_verdict verdict = node_reply_error(client, request, SCRIPT_BUSY);
