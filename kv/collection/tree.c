@@ -3,9 +3,7 @@
 #include <assert.h>
 #include <string.h>
 
-#include "kv/base/bytes.h"
-
-#define BRANCH_SIZE ((uint32_t)sizeof(struct branch))
+#include "kv/collection/tree_layout.h"
 
 /* -- Elements ---------------------------------------------------------------------------------- */
 
@@ -42,18 +40,6 @@ uint64_t tree_name_key(const struct tree *tree, const struct kv_argument *name)
     if (name->size < 8)
         memcpy(first, name->bytes, name->size);
     return __builtin_bswap64(bytes_load(name->size < 8 ? first : name->bytes, 8));
-}
-
-static uint64_t key_of(const struct tree *tree, const uint8_t *bytes)
-{
-    struct kv_argument name;
-    if (tree->order == BY_NAME)
-        return string_hash(tree->pages, bytes);
-    if (tree->order == BY_BYTES) {
-        string_read(tree->pages, bytes, &name);
-        return tree_name_key(tree, &name);
-    }
-    return bytes_load(bytes + string_size(bytes) + 1, 8);
 }
 
 int tree_compare_names(const struct kv_argument *a, const struct kv_argument *b)
@@ -105,16 +91,6 @@ static uint64_t inverse(uint64_t odd)
     for (int bits = 3; bits < 64; bits *= 2)
         x *= 2 - odd * x;
     return x;
-}
-
-static struct branch *branch_at(const struct page *page, uint32_t i)
-{
-    return (struct branch *)(uintptr_t)(page->content + (size_t)i * BRANCH_SIZE);
-}
-
-static uint32_t last_branch(const struct page *page)
-{
-    return page->size / BRANCH_SIZE - 1;
 }
 
 static uint64_t first_key(const struct tree *tree, const struct page *page)
@@ -339,15 +315,6 @@ static struct page_part take_part(const struct change *change, struct page *leaf
             i += sum_of_element(tree, change->added->bytes + i, &next);
     }
     return part;
-}
-
-/* The size of the first `count` elements at `bytes`. */
-static uint32_t size_of_first(const struct tree *tree, const uint8_t *bytes, uint32_t count)
-{
-    uint32_t size = 0;
-    for (; count > 0; count--)
-        size += tree_size(tree, bytes + size);
-    return size;
 }
 
 /* Replaces elements in the leaf `self`. `rest` becomes the second half if the leaf overflows. */
@@ -618,199 +585,4 @@ bool tree_append(struct tree *tree, struct tree_tail *tail, const struct kv_argu
     tail->key = key;
     tail->has_last = true;
     return true;
-}
-
-/* -- Finding ----------------------------------------------------------------------------------- */
-
-/* Finds a leaf by rank. Counts from the nearer end of each page, since queues and streams are read
- * at both ends. */
-struct tree_leaf tree_leaf(const struct tree *tree, uint32_t rank)
-{
-    assert(rank < tree->root.count);
-    const struct branch *branch = &tree->root;
-    const struct page *page = page_at(tree->pages, branch->page);
-    struct tree_leaf leaf = { .first = 0 };
-    for (; page->level > 0; page = page_at(tree->pages, branch->page)) {
-        if (rank - leaf.first < branch->count / 2) {
-            for (branch = branch_at(page, 0); rank - leaf.first >= branch->count; branch++) {
-                leaf.first += branch->count;
-                leaf.before += branch->bytes;
-            }
-            continue;
-        }
-        leaf.first += branch->count;
-        leaf.before += branch->bytes;
-        for (branch = branch_at(page, last_branch(page) + 1); leaf.first > rank;) {
-            branch--;
-            leaf.first -= branch->count;
-            leaf.before -= branch->bytes;
-        }
-    }
-    leaf.bytes = page->content;
-    leaf.size = page->size;
-    return leaf;
-}
-
-const uint8_t *tree_at(const struct tree *tree, uint32_t rank)
-{
-    const struct tree_leaf leaf = tree_leaf(tree, rank);
-    return leaf.bytes + size_of_first(tree, leaf.bytes, rank - leaf.first);
-}
-
-uint32_t tree_offsets(const struct tree *tree, const uint8_t *bytes, uint32_t size,
-                      uint16_t *offsets)
-{
-    uint32_t count = 0;
-    for (uint32_t i = 0; i < size; i += tree_size(tree, bytes + i))
-        offsets[count++] = (uint16_t)i;
-    return count;
-}
-
-/* Compares an element with a search point, like memcmp(): 0 if the point is just before it. */
-static int compare(const struct tree *tree, const uint8_t *element, const struct tree_point *point)
-{
-    const uint64_t key = key_of(tree, element);
-    if (key != point->key)
-        return key < point->key ? -1 : 1;
-    int order = 0;
-    if (point->name != NULL) {
-        struct kv_argument name;
-        string_read(tree->pages, element, &name);
-        order = tree_compare_names(&name, point->name);
-    }
-    if (order != 0)
-        return order;
-    return point->is_after ? -1 : point->name == NULL;
-}
-
-/* Whether a search point is at or after the first element of a subtree. That element is read only
- * if the keys are equal. */
-static bool has_reached(const struct tree *tree, const struct branch *branch,
-                        const struct tree_point *point)
-{
-    if (branch->key != point->key)
-        return branch->key < point->key;
-    const struct page *page = page_at(tree->pages, branch->page);
-    while (page->level > 0)
-        page = page_at(tree->pages, branch_at(page, 0)->page);
-    return compare(tree, page->content, point) <= 0;
-}
-
-static const uint8_t *set_spot(struct tree_spot *spot, uint32_t passed, uint32_t offset,
-                               const uint8_t *found)
-{
-    spot->passed = passed;
-    spot->offset = offset;
-    return found;
-}
-
-/* Searches a leaf by score, linearly: comparing a score costs less than skipping an element, so
- * binary search would gain nothing. */
-static const uint8_t *find_score(const struct tree *tree, const uint8_t *bytes, uint32_t size,
-                                 const struct tree_point *point, struct tree_spot *spot)
-{
-    uint32_t passed = 0, at = 0;
-
-    for (; at < size; passed++) {
-        const uint32_t score = at + string_size(bytes + at) + 1;
-        const int order =
-            bytes_load(bytes + score, 8) < point->key ? -1 : compare(tree, bytes + at, point);
-        if (order >= 0)
-            return set_spot(spot, passed, at, order == 0 ? bytes + at : NULL);
-        at = score + 8;
-    }
-    return set_spot(spot, passed, at, NULL);
-}
-
-/* The last bytes of a name, for a quick test of equality: names mostly differ at their ends. */
-static uint64_t end_of_name(const uint8_t *bytes, uint32_t size)
-{
-    return size >= 8 ? bytes_load(bytes + size - 8, 8) : bytes[size - 1];
-}
-
-/* Looks for an equal name first, which needs no hashing. Only if there is none does it search by
- * key for the position to insert at. */
-const uint8_t *tree_find_in(const struct tree *tree, const uint8_t *bytes, uint32_t size,
-                            const struct tree_point *point, struct tree_spot *spot)
-{
-    const struct kv_argument *name = point->name;
-    const bool may_be_here =
-        !point->is_after && name != NULL && name->size > 0 && name->size <= STRING_SHORT_MAX;
-    const uint32_t mark = may_be_here ? name->size : UINT32_MAX;
-    const uint64_t end = may_be_here ? end_of_name(name->bytes, mark) : 0;
-    uint16_t offsets[PAGE_SIZE_MAX + 1];
-    const uint8_t *found = NULL;
-    uint32_t low = 0, high = 0;
-
-    if (tree->order == BY_SCORE)
-        return find_score(tree, bytes, size, point, spot);
-    for (uint32_t i = 0; i < size; i += tree_size(tree, bytes + i)) {
-        if (bytes[i] == mark && end_of_name(bytes + i + 1, mark) == end &&
-            memcmp(bytes + i + 1, name->bytes, mark) == 0)
-            return set_spot(spot, high, i, bytes + i);
-        offsets[high++] = (uint16_t)i;
-    }
-    offsets[high] = (uint16_t)size;
-    while (low < high) {
-        uint32_t middle = (low + high) / 2;
-        int order = compare(tree, bytes + offsets[middle], point);
-        if (order == 0)
-            found = bytes + offsets[middle];
-        if (order < 0)
-            low = middle + 1;
-        else
-            high = middle;
-    }
-    return set_spot(spot, low, offsets[low], found);
-}
-
-/* Loads all of a page into the processor's caches at once, instead of line after line. */
-static const struct page *fetch(const struct pages *pages, uint32_t id)
-{
-    const struct page *page = page_at(pages, id);
-    for (uint32_t i = 0; i < SLAB_BLOCK_MAX; i += 64)
-        __builtin_prefetch((const uint8_t *)page + i);
-    return page;
-}
-
-/* Binary search for the child that covers a search point: the last that begins at or before it, or
- * else the first. */
-static uint32_t find_branch(const struct tree *tree, const struct page *page,
-                            const struct tree_point *point)
-{
-    uint32_t i = 0;
-
-    for (uint32_t left = last_branch(page) + 1; left > 1; left -= left / 2)
-        i += has_reached(tree, branch_at(page, i + left / 2), point) * (left / 2);
-    return i;
-}
-
-const uint8_t *tree_find(const struct tree *tree, const struct tree_point *point,
-                         struct tree_spot *spot)
-{
-    if (tree->root.page == 0)
-        return set_spot(spot, 0, 0, NULL);
-    const struct page *page = page_at(tree->pages, tree->root.page);
-    while (page->level > 0) {
-        const uint32_t step = find_branch(tree, page, point);
-        spot->steps[page->level] = (uint8_t)step;
-        page = fetch(tree->pages, branch_at(page, step)->page);
-    }
-    return tree_find_in(tree, page->content, page->size, point, spot);
-}
-
-uint32_t tree_rank(const struct tree *tree, const struct tree_spot *spot)
-{
-    uint32_t rank = spot->passed;
-
-    if (tree->root.page == 0)
-        return rank;
-    const struct page *page = page_at(tree->pages, tree->root.page);
-    while (page->level > 0) {
-        const uint32_t step = spot->steps[page->level];
-        for (uint32_t i = 0; i < step; i++)
-            rank += branch_at(page, i)->count;
-        page = page_at(tree->pages, branch_at(page, step)->page);
-    }
-    return rank;
 }
