@@ -24,7 +24,7 @@
 #include <stddef.h>
 #include <stdint.h>
 
-#include "kv/op/record.h"
+#include "kv/record.h"
 #include "kv/store/image.h"
 
 #define KV_SLOTS 16384

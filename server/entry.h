@@ -39,7 +39,7 @@
 enum entry_kind {
     ENTRY_GENESIS = 1,  /* index 1: the cluster's random identity; payload below */
     ENTRY_NOOP = 2,     /* opens a term (Raft §8); no payload */
-    ENTRY_COMMANDS = 3, /* payload: kv/op/record.h */
+    ENTRY_COMMANDS = 3, /* payload: kv/record.h */
     ENTRY_CLOCK = 4,    /* moves the log clock; no payload */
     ENTRY_MEMBERS = 5,  /* the members from here on; payload: server/members.h */
     ENTRY_LEVEL = 6,    /* raises the feature level; payload: the new one (4 bytes), 4 bytes 0 */

@@ -17,7 +17,7 @@
 
 #include "cli/cli.h"
 #include "cli/net/connection.h"
-#include "kv/op/record.h"
+#include "kv/record.h"
 
 struct resp_client {
     struct cli *cli;

@@ -2,7 +2,7 @@
  * groups and pending entries are all its elements, sorted by the bytes of their names:
  *
  *     name                 value
- *     00                   the stream's metadata (kv/types/stream.h); without
+ *     00                   the stream's metadata (kv/types/stream_state.h); without
  *                          this element, all of it is 0
  *     01 name              group: its number, last id (2 numbers), entries read + 1 (0: unknown)
  *     02 group name        consumer: its number; when it was seen, and when it got an entry + 1

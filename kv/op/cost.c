@@ -14,7 +14,7 @@
 #include "kv/base/decimal.h"
 #include "kv/op/work.h"
 #include "kv/types/acl.h"
-#include "kv/types/stream_group.h"
+#include "kv/types/stream_pel.h"
 
 /* The memory of an item besides key and value: its header, its links, and its place in the heap of
  * expiries. */

@@ -9,7 +9,7 @@
 #include "kv/op/context.h"
 #include "kv/op/work.h"
 #include "kv/types/acl.h"
-#include "kv/types/stream.h"
+#include "kv/types/stream_state.h"
 
 /* -- The table of opcodes ---------------------------------------------------------------------- */
 

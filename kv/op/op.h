@@ -402,7 +402,7 @@ uint32_t kv_opcode_level(uint32_t opcode);
 #define KV_OR_IDS 0x0400u
 #define KV_ONLY_IDS 0x0200u /* KV_OP_XCLAIM, XAUTOCLAIM */
 #define KV_FORCE 0x0400u    /* KV_OP_XCLAIM: also what is not pending */
-/* Never encoded. The time comes from an older command (kv/op/record.h): unsigned ms from the entry's
+/* Never encoded. The time comes from an older command (kv/record.h): unsigned ms from the entry's
  * log clock; 0: never. */
 #define KV_AT_OLD 0x8000u
 

@@ -30,7 +30,7 @@
 #include <stdbool.h>
 #include <stdint.h>
 
-#include "kv/op/record.h"
+#include "kv/record.h"
 
 #define KV_IMAGE_SIZE 32
 #define KV_ITEM_HEAD_SIZE 24

@@ -1,5 +1,5 @@
 /* Calls on the entries of streams. */
-#include "kv/types/stream.h"
+#include "kv/types/stream_state.h"
 
 #include "kv/base/bytes.h"
 

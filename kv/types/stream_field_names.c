@@ -8,7 +8,7 @@
  * a byte each, on average: so an answer is never much longer than the elements that it tells, which
  * costs rely on (told_by() in kv/types/stream.c). */
 #include "kv/op/work.h"
-#include "kv/types/stream.h"
+#include "kv/types/stream_state.h"
 
 #define SHARED STREAM_SHARED
 #define SETS_MAX STREAM_SETS_MAX

@@ -1,5 +1,5 @@
-#include "kv/types/stream_group.h"
 #include "kv/op/work.h"
+#include "kv/types/stream_pel.h"
 
 /* -- Elements ---------------------------------------------------------------------------------- */
 

@@ -1,6 +1,6 @@
 /* Calls that tell about streams and their groups: XPENDING and XINFO. */
 #include "kv/op/work.h"
-#include "kv/types/stream_group.h"
+#include "kv/types/stream_pel.h"
 
 static void tell_consumer(const struct op_context *ctx, const struct stream *stream,
                           uint64_t number)

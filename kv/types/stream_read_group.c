@@ -1,7 +1,7 @@
 /* Calls that give entries to consumers, and take them back. */
 #include "kv/base/bytes.h"
 #include "kv/op/work.h"
-#include "kv/types/stream_group.h"
+#include "kv/types/stream_pel.h"
 
 /* -- XREADGROUP -------------------------------------------------------------------------------- */
 

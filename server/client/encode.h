@@ -1,11 +1,11 @@
-/* The encoders of kv/op/op.h and kv/op/record.h for requests of any size: they count their steps
+/* The encoders of kv/op/op.h and kv/record.h for requests of any size: they count their steps
  * (base/steps.h). `steps` may be NULL. */
 #pragma once
 
 #include <assert.h>
 
 #include "kv/op/op.h"
-#include "kv/op/record.h"
+#include "kv/record.h"
 #include "server/base/steps.h"
 
 /* Less is copied in a few microseconds, and the budget of a turn limits how often. */

@@ -1,10 +1,10 @@
-/* The collection that a connection has frozen with RAFTKV.FREEZE (kv/store/frozen.h). Its later reads of that
+/* The collection that a connection has frozen with RAFTKV.FREEZE (kv/overlay/frozen.h). Its later reads of that
  * key are answered from it, until it freezes another one, is reset or ends. */
 #pragma once
 
 #include <stdbool.h>
 
-#include "kv/store/frozen.h"
+#include "kv/overlay/frozen.h"
 
 struct client;
 struct clients;

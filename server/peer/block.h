@@ -20,7 +20,7 @@ enum peer_block_kind {
 
 struct peer_block {
     uint64_t term;   /* of the leader */
-    uint64_t origin; /* the process whose client waits: `client` in the log (kv/op/record.h) */
+    uint64_t origin; /* the process whose client waits: `client` in the log (kv/record.h) */
     uint64_t number;
     union {
         uint64_t waited_ns; /* PEER_BLOCK: so far */

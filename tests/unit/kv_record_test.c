@@ -1,4 +1,4 @@
-#include "kv/op/record.h"
+#include "kv/record.h"
 #include "tests/unit/forked.h"
 
 #include <check.h>

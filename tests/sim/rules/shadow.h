@@ -16,7 +16,7 @@
 #include <stdint.h>
 
 #include "kv/kv.h"
-#include "kv/op/record.h"
+#include "kv/record.h"
 #include "tests/sim/rules/kv_result.h"
 
 struct shadow; /* opaque */

@@ -6,7 +6,7 @@
  *   1. The origin *registers* the client's op with the leader.
  *   2. When a key has an element, the leader logs a non-blocking *pop* (leader_queue.h). The
  *      pop's record names the origin's process in `client`, and the blocked client in `sequence`
- *      (kv/op/record.h).
+ *      (kv/record.h).
  *   3. All nodes apply the pop. The origin recognises its client, and replies (deliver.c).
  *
  * How BLPOP survives a failover. Registrations die with their leader, but the origin still has
@@ -39,7 +39,7 @@
 #include <stdbool.h>
 #include <stdint.h>
 
-#include "kv/op/record.h"
+#include "kv/record.h"
 #include "server/base/buffer.h"
 #include "server/base/heap.h"
 #include "server/base/list.h"

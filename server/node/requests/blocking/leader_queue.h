@@ -35,7 +35,7 @@
 #include <stdint.h>
 
 #include "kv/op/op.h"
-#include "kv/op/record.h"
+#include "kv/record.h"
 #include "raft/raft.h"
 #include "server/base/buffer.h"
 #include "server/base/list.h"

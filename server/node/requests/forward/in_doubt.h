@@ -1,7 +1,7 @@
 /* The outcome of forwarded requests whose leader was lost. Clients need not guess: this node's
  * log shows which requests took effect, and its own store yields their replies.
  *
- * A forwarded write has an identity in the log (kv/op/record.h): `client` is the number of its
+ * A forwarded write has an identity in the log (kv/record.h): `client` is the number of its
  * forward channel on the wire (server/peer/channel.h), and `sequence` its position in the
  * channel, from 0. The leader takes a channel's requests in order, and only in the term in which
  * the channel was opened (receiver.h). So:
@@ -38,7 +38,7 @@
 #include <stdbool.h>
 #include <stdint.h>
 
-#include "kv/op/record.h"
+#include "kv/record.h"
 #include "server/node/requests/forward/queue.h"
 
 struct node;

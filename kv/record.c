@@ -1,4 +1,4 @@
-#include "kv/op/record.h"
+#include "kv/record.h"
 
 #include <assert.h>
 #include <string.h>

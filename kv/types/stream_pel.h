@@ -3,7 +3,7 @@
  * (kv/collection/stream_layout.h). */
 #pragma once
 
-#include "kv/types/stream.h"
+#include "kv/types/stream_state.h"
 
 /* Values of elements. What may be unknown is one more than it is, and 0 if it is unknown. */
 struct group {

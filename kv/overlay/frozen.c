@@ -1,4 +1,4 @@
-#include "kv/store/frozen.h"
+#include "kv/overlay/frozen.h"
 
 #include "kv/op/context.h"
 
