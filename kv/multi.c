@@ -1,7 +1,7 @@
-/* Carries out several calls as one, if each watched key still has the expected version. */
-#include "kv/base/bytes.h"
-#include "kv/op/context.h"
-#include "kv/op/work.h"
+#include "kv/multi.h"
+
+#include "kv/dispatch.h"
+#include "kv/op/cost.h"
 
 #define VERSION_SIZE 8
 
@@ -20,7 +20,7 @@ uint32_t kv_watched_encode(uint32_t database, uint64_t version, uint8_t *bytes)
 }
 
 /* A call within KV_OP_MULTI cannot be another KV_OP_MULTI, so this recurses only once. */
-static bool is_proper_inner(const struct kv_argument *argument, const struct kv_breath *breath)
+static bool is_valid_inner(const struct kv_argument *argument, const struct kv_breath *breath)
 {
     struct kv_op inner;
 
@@ -28,7 +28,7 @@ static bool is_proper_inner(const struct kv_argument *argument, const struct kv_
            kv_op_check(&inner, breath);
 }
 
-bool op_multi_is_valid(const struct kv_op *op, const struct kv_breath *breath)
+bool multi_is_valid(const struct kv_op *op, const struct kv_breath *breath)
 {
     struct kv_argument argument;
     size_t offset = 0, due = KV_BREATH_BYTES;
@@ -40,7 +40,7 @@ bool op_multi_is_valid(const struct kv_op *op, const struct kv_breath *breath)
             !kv_op_next(op, &offset, &argument) || !is_watched_version(&argument))
             return false;
     while (kv_op_next(op, &offset, &argument)) {
-        if (!is_proper_inner(&argument, breath))
+        if (!is_valid_inner(&argument, breath))
             return false;
         op_breathe_at(breath, offset, &due);
     }
@@ -49,7 +49,16 @@ bool op_multi_is_valid(const struct kv_op *op, const struct kv_breath *breath)
 
 /* -- The calls within it ----------------------------------------------------------------------- */
 
-bool op_next_watched(const struct kv_op *op, struct watched *watched)
+/* An iterator over the watched keys of a transaction. Begin with all fields 0. */
+struct watched {
+    size_t offset;
+    int64_t count;
+    struct kv_argument key;
+    uint32_t database;
+    uint64_t version;
+};
+
+static bool next_watched(const struct kv_op *op, struct watched *watched)
 {
     struct kv_argument version = { 0 };
 
@@ -63,7 +72,7 @@ bool op_next_watched(const struct kv_op *op, struct watched *watched)
     return true;
 }
 
-void op_multi_start(const struct kv_op *op, size_t *offset)
+static void skip_watched(const struct kv_op *op, size_t *offset)
 {
     struct kv_argument skipped;
 
@@ -72,7 +81,7 @@ void op_multi_start(const struct kv_op *op, size_t *offset)
         (void)kv_op_next(op, offset, &skipped);
 }
 
-bool op_multi_next(const struct kv_op *op, size_t *offset, struct kv_op *inner)
+static bool next_inner(const struct kv_op *op, size_t *offset, struct kv_op *inner)
 {
     struct kv_argument argument;
     return kv_op_next(op, offset, &argument) && op_parse(argument.bytes, argument.size, inner);
@@ -86,20 +95,34 @@ uint32_t kv_op_argument_count(const struct kv_op *op)
 
     if (op->opcode != KV_OP_MULTI)
         return words;
-    op_multi_start(op, &offset);
-    while (op_multi_next(op, &offset, &inner))
+    skip_watched(op, &offset);
+    while (next_inner(op, &offset, &inner))
         words += inner.count;
     return words;
 }
 
-bool op_multi_changes(const struct kv_op *op)
+bool multi_has(const struct kv_op *op, bool (*is_wanted)(const struct kv_op *inner))
 {
     struct kv_op inner;
     size_t offset;
 
-    op_multi_start(op, &offset);
-    while (op_multi_next(op, &offset, &inner))
-        if (kv_op_is_write(&inner))
+    skip_watched(op, &offset);
+    while (next_inner(op, &offset, &inner))
+        if (is_wanted(&inner))
+            return true;
+    return false;
+}
+
+bool multi_hits_expired_key(const struct kv *kv, const struct kv_op *op, uint64_t clock_ms)
+{
+    struct watched watched = { 0 };
+    struct kv_op inner;
+
+    while (next_watched(op, &watched))
+        if (op_expires_by(kv_database(kv, watched.database), &watched.key, clock_ms))
+            return true;
+    while (next_inner(op, &watched.offset, &inner))
+        if (kv_op_hits_expired_key(kv, &inner, clock_ms))
             return true;
     return false;
 }
@@ -114,7 +137,7 @@ static bool begin(const struct kv *kv, const struct op_context *ctx, size_t *off
     struct watched watched = { 0 };
     struct found found;
 
-    while (op_next_watched(op, &watched)) {
+    while (next_watched(op, &watched)) {
         (void)op_find(kv_database(kv, watched.database), &watched.key, &found);
         if (found.item.version != watched.version) {
             op_reply_plain(ctx, KV_REPLY_NULL_ARRAY);
@@ -126,21 +149,21 @@ static bool begin(const struct kv *kv, const struct op_context *ctx, size_t *off
     return true;
 }
 
-void op_multi(struct kv *kv, const struct op_context *ctx)
+static void exec_all(struct kv *kv, const struct op_context *ctx)
 {
     struct kv_op inner;
     size_t offset;
 
     if (!begin(kv, ctx, &offset))
         return;
-    while (op_multi_next(ctx->op, &offset, &inner)) {
+    while (next_inner(ctx->op, &offset, &inner)) {
         kv_op_apply(kv, &inner, ctx->listener);
         kv_step(kv, 0);
     }
 }
 
 /* It has the bounds of an entry, but is no part of one. */
-void op_multi_read(const struct kv *kv, const struct op_context *ctx)
+static void exec_read(const struct kv *kv, const struct op_context *ctx)
 {
     struct store *store = kv->store;
     const uint64_t of_entry = store->read_work;
@@ -151,10 +174,81 @@ void op_multi_read(const struct kv *kv, const struct op_context *ctx)
         return;
     const struct kv_listener counting = reply_count_begin(store, ctx->listener);
     store->read_work = 0;
-    while (op_multi_next(ctx->op, &offset, &inner)) {
+    while (next_inner(ctx->op, &offset, &inner)) {
         kv_ask(kv, &inner, ctx->clock_ms, &counting);
         kv_step(kv, 0);
     }
     store->read_work = of_entry;
     reply_count_end(store);
 }
+
+#define STEP_OPS 16u /* so many ops are counted as steps of long work at a time */
+
+/* Each call sees the changes of the earlier ones. */
+static void exec_cost(const struct estimate *estimate)
+{
+    struct kv_cost *cost = estimate->cost, one;
+    struct kv_op inner;
+    uint32_t count = 0;
+    size_t offset;
+
+    skip_watched(estimate->op, &offset);
+    while (!cost_is_too_long(estimate, 0) && next_inner(estimate->op, &offset, &inner)) {
+        if (++count % STEP_OPS == 0)
+            memory_steps(&estimate->kv->items.pages->memory, STEP_OPS);
+        const struct kv_in_flight in_flight = {
+            .longest = (uint32_t)larger(estimate->in_flight.longest, cost->longest),
+            .takes = estimate->in_flight.takes || cost->takes,
+            .grown = estimate->in_flight.grown + cost->grown,
+            .given = estimate->in_flight.given + cost->given,
+            .element = (uint32_t)larger(estimate->in_flight.element, cost->element),
+            .added = estimate->in_flight.added + cost->added,
+            .collection = estimate->in_flight.collection + cost->collection,
+        };
+        kv_op_cost(estimate->kv, &inner, &in_flight, &one);
+        kv_cost_add(cost, &inner, &one);
+    }
+    cost_replies(estimate, 0);
+}
+
+/* MULTI (key version)… op…; the number of watched keys -> array of the ops' replies; a null array
+ * if a watched key has another version. The ACL was checked for each op when it was queued. */
+OP_DEFINE(MULTI, LEVEL(3), ACL(OP_WITHOUT_KEYS), .name = "exec", .flags = OP_LARGE_REPLY | OP_NOT_IN_SCRIPTS | OP_NOT_FROZEN, .arguments = { .optional = OP_MANY }, .numbers = { OP_NATURAL }, .apply = exec_all, .read = exec_read, .cost = exec_cost);
+
+/* -- WATCH, and constant replies --------------------------------------------------------------- */
+
+static void watch(const struct kv *kv, const struct op_context *ctx)
+{
+    struct kv_argument key;
+    struct found found;
+    struct keys keys = { 0 };
+
+    op_reply_array(ctx, ctx->op->count);
+    while (op_next_key(kv, ctx->op, 1, &keys, &key)) {
+        (void)op_find(kv, &key, &found);
+        op_reply_number(ctx, (int64_t)found.item.version);
+    }
+}
+
+/* WATCH key… -> array of the keys' versions; 0 for a key that is missing. */
+OP_DEFINE(WATCH, LEVEL(3), ACL(OP_METADATA), .name = "watch", .flags = OP_NOT_FROZEN, .arguments = { .repeat = 1, .repeats_key = true }, .read = watch, .cost = cost_numbers);
+
+static void literal(const struct kv *kv, const struct op_context *ctx)
+{
+    struct kv_argument said;
+
+    (void)kv;
+    op_arguments(ctx, &said, 1);
+    const struct kv_reply reply = {
+        .type = op_has(ctx, LITERAL_STATUS)    ? KV_REPLY_STATUS
+                : op_has(ctx, LITERAL_ERROR) ? KV_REPLY_ERROR_TEXT
+                                           : KV_REPLY_BYTES,
+        .bytes = said.bytes,
+        .size = said.size,
+    };
+    op_reply(ctx, &reply);
+}
+
+/* LITERAL bytes -> the same bytes. It puts a constant reply, such as that of PING, among those of a
+ * transaction. */
+OP_DEFINE(LITERAL, LEVEL(3), ACL(OP_WITHOUT_KEYS), .arguments = { .values = 1 }, .options = LITERAL_STATUS|LITERAL_ERROR, .rivals = { LITERAL_STATUS|LITERAL_ERROR }, .read = literal, .cost = cost_small);

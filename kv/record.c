@@ -4,7 +4,8 @@
 #include <string.h>
 
 #include "kv/base/bytes.h"
-#include "kv/op/op.h"
+#include "kv/dispatch.h"
+#include "kv/store/state.h"
 
 #define FLAG_IDENTITY 0x01u
 
@@ -34,11 +35,11 @@ static bool has_proper_value(const struct kv_record *record, const struct kv_bre
     if (record->type != KV_RECORD_OP)
         return true;
     if (record->op != NULL)
-        return kv_op_check(record->op, breath) && record->op->opcode < KV_OP_GET;
+        return kv_op_check(record->op, breath) && kv_opcode_is_logged(record->op->opcode);
     if (record->value_size < KV_OP_HEADER_SIZE)
         return false;
     kv_op_read(record->value, record->value_size, &op);
-    return kv_op_check(&op, breath) && op.opcode < KV_OP_GET;
+    return kv_op_check(&op, breath) && kv_opcode_is_logged(op.opcode);
 }
 
 /* -- Calls ------------------------------------------------------------------------------------- */
@@ -197,4 +198,35 @@ size_t kv_record_check(const uint8_t *bytes, size_t size, struct kv_record *reco
 
     *record = found;
     return (size_t)(rest - bytes);
+}
+
+/* -- Applying ---------------------------------------------------------------------------------- */
+
+void kv_apply(struct kv *kv, const struct kv_record *record, const struct kv_listener *listener)
+{
+    const struct kv_op op = kv_record_op(record);
+    kv_op_apply(kv, &op, listener);
+}
+
+/* Prefetches only the first key of each record. An op with many keys prefetches the others
+ * itself. */
+void kv_prefetch_records(const struct kv *kv, struct kv_record *records, uint32_t count)
+{
+    struct kv_key keys[KV_PREFETCH_MAX];
+
+    assert(count <= KV_PREFETCH_MAX);
+    if (count == 0)
+        return;
+    for (uint32_t i = 0; i < count; i++) {
+        const struct kv_record *record = &records[i];
+        keys[i] = record->type == KV_RECORD_OP
+                      ? kv_op_key(record->value)
+                      : (struct kv_key){ .bytes = record->key, .size = record->key_size };
+    }
+    kv_prefetch(kv, keys, count);
+    kv_prefetch_growth(kv, keys, count);
+    for (uint32_t i = 0; i < count; i++) {
+        records[i].slot = keys[i].slot;
+        records[i].key_hash = keys[i].hash;
+    }
 }

@@ -18,15 +18,10 @@
 #include <stddef.h>
 #include <stdint.h>
 
+#include "kv/op/op.h"
+
 #define KV_RECORD_HEADER_SIZE 24
 #define KV_RECORD_IDENTITY_SIZE 16
-#define KV_KEY_SIZE_MAX UINT16_MAX
-#define KV_VALUE_SIZE_MAX (64u << 20)
-#define KV_OP_SIZE_MAX (256u << 20) /* the value of a KV_RECORD_OP */
-#define KV_DATABASES 16             /* of a store; calls name one of them */
-/* One more, for users (kv/types/acl.h), which no call names. */
-#define KV_USERS KV_DATABASES
-#define KV_ALL_DATABASES (KV_DATABASES + 1)
 
 enum kv_record_type {
     KV_RECORD_SET = 1,
@@ -34,8 +29,6 @@ enum kv_record_type {
     KV_RECORD_DELETE = 3,
     KV_RECORD_OP = 4, /* everything else: the value is a call (kv/op/op.h), the key is empty */
 };
-
-struct kv_op;
 
 struct kv_record {
     enum kv_record_type type;
@@ -69,15 +62,6 @@ size_t kv_record_encode(const struct kv_record *record, uint8_t *bytes);
 /* Writes everything before the value, and returns the size of that. */
 size_t kv_record_encode_front(const struct kv_record *record, uint8_t *bytes);
 
-/* To check a long call takes long, and needs no store. So the checks get a breath of their own, which
- * they take after each KV_BREATH_BYTES (kv_allocator.breathe). Both the struct and `breathe` may be
- * NULL. */
-#define KV_BREATH_BYTES 65536u
-struct kv_breath {
-    void (*breathe)(void *context);
-    void *context;
-};
-
 /* Reads one command from the start of `bytes`. Returns its size, or 0 if there is no valid command:
  * if it is incomplete, has an unknown type or flag, sets a field that its type must leave 0, has a
  * value longer than KV_VALUE_SIZE_MAX (a KV_RECORD_OP: than KV_OP_SIZE_MAX), or is a KV_RECORD_OP whose value
@@ -88,3 +72,10 @@ static inline size_t kv_record_decode(const uint8_t *bytes, size_t size, struct 
 {
     return kv_record_check(bytes, size, record, NULL);
 }
+
+/* Applies one record of the current entry. `listener` gets the op's reply; it may be NULL. An op
+ * that cannot be done replies with an error, on every node alike. */
+void kv_apply(struct kv *kv, const struct kv_record *record, const struct kv_listener *listener);
+/* kv_prefetch() for the first key of each record. It stores the key's slot and hash in the record,
+ * so that kv_apply() need not compute them again. */
+void kv_prefetch_records(const struct kv *kv, struct kv_record *records, uint32_t count);

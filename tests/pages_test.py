@@ -119,9 +119,15 @@ class Protocol(unittest.TestCase):
         self.assertEqual([form for form in sorted(forms) if f"| `{form}`" not in page], [])
 
 
+def command_rows():
+    """The tables at the ends of server/client/redis/commands/*.c."""
+    sources = "".join(path.read_text() for path in sorted(ROOT.glob("server/client/redis/commands/*.c")))
+    return "".join(re.findall(r"^const struct command \w+\[\] = \{$(.*?)^\};", sources, re.M | re.S))
+
+
 class Clients(unittest.TestCase):
     def test_commands(self):
-        source = read("server/client/redis/lookup.c")
+        source = command_rows()
         found = re.findall(r'^    \{ "([a-z0-9._]+)",.*?\s"([\w-]+)",\s+"\d[\d.]+",', source, re.M | re.S)
         self.assertEqual(len(found), len(re.findall(r'^    \{ "', source, re.M)))
         told = [(name, cells[0]) for cells in rows(read("docs/redis/commands.md"))
@@ -130,7 +136,7 @@ class Clients(unittest.TestCase):
 
     def test_summaries_stand_alone(self):
         """COMMAND DOCS shows one at a time: it begins with a verb, and leans on no neighbour."""
-        source = read("server/client/redis/lookup.c")
+        source = command_rows()
         found = re.findall(r'^    \{ "([a-z0-9._]+)",.*?\s"\d[\d.]+",\s+"([^"]*)"', source, re.M | re.S)
         self.assertEqual(len(found), len(re.findall(r'^    \{ "', source, re.M)))
         self.assertEqual([row for row in found if re.match(r"[^a-z]|(the|this|what) |\w+ them\b", row[1])], [])

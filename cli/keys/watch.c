@@ -11,7 +11,7 @@
 #include "cli/resp/pace.h"
 #include "cli/resp/resp_client.h"
 #include "kv/base/glob.h"
-#include "kv/op/op.h"
+#include "kv/kv.h"
 
 #define NS_PER_MS 1000000u
 #define CHANGES_AT_ONCE "1000"

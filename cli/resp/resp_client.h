@@ -17,7 +17,7 @@
 
 #include "cli/cli.h"
 #include "cli/net/connection.h"
-#include "kv/record.h"
+#include "kv/kv.h"
 
 struct resp_client {
     struct cli *cli;

@@ -7,7 +7,7 @@
 #include <stddef.h>
 #include <stdint.h>
 
-#include "kv/kv.h"
+#include "kv/base/allocator.h"
 
 struct memory {
     struct kv_allocator allocator;

@@ -2,8 +2,6 @@
 
 #include <string.h>
 
-#include "kv/kv.h"
-
 _Static_assert((KV_SLOTS & (KV_SLOTS - 1)) == 0, "a slot is the low bits of a CRC");
 
 /* Loads 8 bytes, the first as the highest. */

@@ -32,7 +32,6 @@
 #pragma once
 
 #include "kv/collection/tree.h"
-#include "kv/op/op.h"
 
 /* Replaying the log depends on these thresholds: never change them. */
 #define COLLECTION_PACKED_MAX 704u

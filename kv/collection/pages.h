@@ -25,7 +25,9 @@
 #include "kv/base/memory.h"
 #include "kv/base/siphash.h"
 #include "kv/base/slab.h"
-#include "kv/op/op.h"
+#include "kv/base/limits.h"
+#include "kv/base/slice.h"
+#include "kv/collection/value_type.h"
 
 #define PAGE_SIZE_MAX 1016u /* bytes of content; the header takes 8 more */
 #define STRING_SHORT_MAX 0xefu

@@ -3,8 +3,6 @@
 #include <assert.h>
 #include <string.h>
 
-#include "kv/op/work.h"
-
 void op_arguments(const struct op_context *ctx, struct kv_argument *arguments, uint32_t count)
 {
     size_t offset = 0;
@@ -70,202 +68,59 @@ void op_reply_value(const struct op_context *ctx, const struct kv_item *item)
     op_reply(ctx, &reply);
 }
 
-/* Gets the item at `found->place`. Returns false if there is none or it is dead. */
-static bool look(const struct kv *kv, struct found *found)
+void op_reply_error_text(const struct op_context *ctx, const char *text)
 {
-    const struct place *place = &found->place;
+    op_reply(ctx, &(struct kv_reply){ .type = KV_REPLY_ERROR_TEXT, .bytes = (const uint8_t *)text, .size = (uint32_t)strlen(text) });
+}
 
-    if (place->link != NULL) {
-        found->item = kv_item_at(kv, *place->link);
-        if (found->item.expires_ms == 0 || found->item.expires_ms > kv->store->clock_ms)
-            return true;
+void op_reply_score(const struct op_context *ctx, double score, enum kv_form form)
+{
+    int64_t bits;
+
+    memcpy(&bits, &score, sizeof bits);
+    op_reply(ctx, &(struct kv_reply){ KV_REPLY_SCORE, .form = form, .number = bits });
+}
+
+void op_reply_cursor(const struct op_context *ctx, uint64_t cursor)
+{
+    uint8_t text[OP_NUMBER_SIZE];
+    uint32_t from = op_print_number(text, (int64_t)cursor);
+    op_reply_bytes(ctx, text + from, OP_NUMBER_SIZE - from);
+}
+
+bool op_parse_number(const uint8_t *text, uint32_t size, int64_t *number)
+{
+    bool is_negative = size > 0 && text[0] == '-';
+    uint32_t at = is_negative;
+    uint64_t limit = (uint64_t)INT64_MAX + is_negative;
+    uint64_t sum = 0;
+
+    if (size == 1 && text[0] == '0') {
+        *number = 0;
+        return true;
     }
-    found->item = (struct kv_item){
-        .key = place->key,
-        .key_size = place->key_size,
-        .value = (const uint8_t *)"",
-    };
-    return false;
-}
-
-bool op_find(const struct kv *kv, const struct kv_argument *key, struct found *found)
-{
-    kv_step(kv, key->size);
-    found->place = kv_find_place(kv, key->bytes, key->size);
-    return look(kv, found);
-}
-
-struct place op_first_place(const struct kv *kv, const struct op_context *ctx)
-{
-    struct kv_argument key = { 0 };
-
-    op_arguments(ctx, &key, 1);
-    return kv_find_key(kv, &(struct kv_key){ key.bytes, key.size, ctx->op->database, ctx->op->slot,
-                                             ctx->op->key_hash });
-}
-
-bool op_find_first(const struct kv *kv, const struct op_context *ctx, struct found *found)
-{
-    if (ctx->first != NULL) {
-        *found = *ctx->first;
-        return found->item.version != 0;
-    }
-    found->place = op_first_place(kv, ctx);
-    return look(kv, found);
-}
-
-static void prefetch(const struct kv *kv, const struct kv_op *op, uint32_t group, size_t offset)
-{
-    struct kv_key keys[KV_PREFETCH_MAX];
-    struct kv_argument argument;
-    uint32_t count = 0;
-
-    for (uint32_t i = 0; count < KV_PREFETCH_MAX && kv_op_next(op, &offset, &argument); i++)
-        if (i % group == 0)
-            keys[count++] =
-                (struct kv_key){ argument.bytes, argument.size, .database = op->database };
-    kv_prefetch(kv, keys, count);
-    if (op->opcode < KV_OP_GET)
-        kv_prefetch_growth(kv, keys, count);
-}
-
-bool op_next_key(const struct kv *kv, const struct kv_op *op, uint32_t group, struct keys *keys,
-                 struct kv_argument *key)
-{
-    if (keys->count++ % KV_PREFETCH_MAX == 0)
-        prefetch(kv, op, group, keys->offset);
-    return kv_op_next(op, &keys->offset, key);
-}
-
-/* These are Redis's rules. A position before the start counts as the start, so 0 to -100 of "abc"
- * is "a". But -100 to -200 is empty if `is_strict`. */
-struct range op_range(const struct kv_op *op, uint64_t total, bool is_strict)
-{
-    int64_t size = (int64_t)total; /* at most the bits of a value: cannot overflow */
-    int64_t from = op->numbers[0], to = op->numbers[1];
-
-    if (is_strict && from < 0 && to < 0 && from > to)
-        return (struct range){ 0, 0 };
-    from = from < 0 ? from + size : from;
-    to = to < 0 ? to + size : to;
-    from = from < 0 ? 0 : from;
-    to = to < 0 ? 0 : to;
-    to = to >= size ? size - 1 : to;
-    if (from > to)
-        return (struct range){ 0, 0 };
-    return (struct range){ (uint64_t)from, (uint64_t)(to - from) + 1 };
-}
-
-bool op_is_too_long(const struct op_context *ctx, uint64_t size)
-{
-    if (size <= ctx->op->value_max)
+    if (at == size || size > OP_NUMBER_SIZE || text[at] == '0')
         return false;
-    op_reply_error(ctx, KV_TOO_LONG);
+    for (; at < size; at++) {
+        uint64_t digit = (uint64_t)text[at] - '0';
+        if (digit > 9 || sum > (limit - digit) / 10)
+            return false;
+        sum = sum * 10 + digit;
+    }
+    *number = is_negative ? (int64_t)(0 - sum) : (int64_t)sum;
     return true;
 }
 
-bool op_may_stretch(const struct kv *kv, const struct op_context *ctx, uint64_t old_size,
-                    uint64_t size)
+uint32_t op_print_number(uint8_t text[OP_NUMBER_SIZE], int64_t number)
 {
-    const uint64_t written = op_has(ctx, KV_IN_PARTS) ? size - old_size : size;
+    uint64_t rest = number < 0 ? 0 - (uint64_t)number : (uint64_t)number;
+    uint32_t at = OP_NUMBER_SIZE;
 
-    return !op_is_too_long(ctx, size) && work_take(kv, ctx, written * WORK_BYTE);
-}
-
-void op_write(struct kv *kv, struct place *place, const struct content *content)
-{
-    if (kv->store->observed != NULL)
-        observe_write(kv, place);
-    const struct kv_item item = {
-        .key = place->key,
-        .value = content->value,
-        .key_size = place->key_size,
-        .value_size = content->size,
-        .version = ++kv->store->last_version,
-        .expires_ms = content->expires_ms,
-    };
-    kv_write_item(kv, place, &item);
-}
-
-/* Copies the value first, since items move when one is added, or gets or loses an expiry. */
-void op_write_copy(struct kv *kv, struct place *place, const struct kv_item *from,
-                   uint64_t expires_ms)
-{
-    uint8_t *value = op_scratch(kv, from->value_size);
-    const struct collection_value collection = kv_collection_of(from);
-    struct kv_item item = *from;
-
-    if (kv->store->observed != NULL)
-        observe_write(kv, place);
-    collection_hold(kv->items.pages, &collection);
-    memcpy(value, from->value, from->value_size);
-    kv_step(kv, from->value_size);
-    item.key = place->key;
-    item.key_size = place->key_size;
-    item.value = value;
-    item.version = ++kv->store->last_version;
-    item.expires_ms = expires_ms;
-    item.is_chunk_hashed = false;
-    kv_write_item(kv, place, &item);
-    op_scratch_release(kv, value, from->value_size);
-}
-
-void op_remove(struct kv *kv, struct place *place)
-{
-    if (kv->store->observed != NULL)
-        observe_removal(kv, place);
-    kv_remove_key(kv, place);
-}
-
-uint8_t *op_scratch(struct kv *kv, size_t size)
-{
-    return (uint8_t *)memory_alloc(&kv->memory, size + (size == 0));
-}
-
-void op_scratch_release(struct kv *kv, uint8_t *bytes, size_t size)
-{
-    memory_release(&kv->memory, bytes, size + (size == 0));
-}
-
-static void change_in_place(struct kv *kv, struct found *old, const struct item_change *value,
-                            uint64_t expires_ms)
-{
-    if (kv->store->observed != NULL)
-        observe_write(kv, &old->place);
-    const struct kv_change change = { *value, ++kv->store->last_version, expires_ms };
-    kv_change_item(kv, &old->place, &change);
-}
-
-uint32_t op_write_part(struct kv *kv, const struct op_context *ctx, struct found *old,
-                       uint64_t offset, const struct kv_argument *bytes)
-{
-    const uint32_t old_size = old->item.value_size;
-    uint64_t size = offset + bytes->size > old_size ? offset + bytes->size : old_size;
-
-    if (op_has(ctx, KV_IN_PARTS) && old_size > CHUNK_HASH_BYTES) {
-        const struct item_change value = { bytes->bytes, offset, bytes->size, (uint32_t)size };
-        change_in_place(kv, old, &value, old->item.expires_ms);
-        return (uint32_t)size;
-    }
-    uint8_t *value = op_scratch(kv, size);
-    if (old_size > 0)
-        memcpy(value, old->item.value, old_size);
-    memset(value + old_size, 0, size - old_size);
-    if (bytes->size > 0)
-        memcpy(value + offset, bytes->bytes, bytes->size);
-    kv_step(kv, size);
-    const struct content content = { value, (uint32_t)size, old->item.expires_ms };
-    op_write(kv, &old->place, &content);
-    op_scratch_release(kv, value, size);
-    return (uint32_t)size;
-}
-
-void op_write_expiry(struct kv *kv, struct found *found, uint64_t expires_ms)
-{
-    const struct item_change same = { .value_size = found->item.value_size };
-
-    if (found->item.value_size > CHUNK_HASH_BYTES)
-        change_in_place(kv, found, &same, expires_ms);
-    else
-        op_write_copy(kv, &found->place, &found->item, expires_ms);
+    do {
+        text[--at] = (uint8_t)('0' + rest % 10);
+        rest /= 10;
+    } while (rest > 0);
+    if (number < 0)
+        text[--at] = '-';
+    return at;
 }

@@ -1,18 +1,8 @@
 #include "kv/op/work.h"
 
-void kv_set_limits(struct kv *kv, const struct kv_limits *limits)
-{
-    kv->store->limits = *limits;
-}
-
-uint64_t kv_work_done(const struct kv *kv)
-{
-    return kv->store->work;
-}
-
 static bool is_change(const struct op_context *ctx)
 {
-    return ctx->op->opcode < KV_OP_GET;
+    return kv_opcode_is_logged(ctx->op->opcode);
 }
 
 uint64_t work_left(const struct kv *kv, const struct op_context *ctx)

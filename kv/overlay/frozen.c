@@ -1,6 +1,6 @@
 #include "kv/overlay/frozen.h"
 
-#include "kv/op/context.h"
+#include "kv/op/key.h"
 
 struct kv_frozen {
     struct kv *own; /* a private store with only this key; it shares the real store's pages */
@@ -57,8 +57,7 @@ bool kv_frozen_covers(const struct kv_frozen *frozen, const struct kv_op *op)
     size_t offset = 0;
     bool has_key = false;
 
-    if (kv_op_is_write(op) || op->opcode == KV_OP_MULTI || op->opcode == KV_OP_WATCH ||
-        op->opcode == KV_OP_XREAD)
+    if (kv_op_is_write(op) || kv_op_has_flag(op, OP_NOT_FROZEN))
         return false;
     for (uint32_t i = 0; kv_op_next(op, &offset, &argument); i++) {
         if (!kv_op_has_key_at(op, i))

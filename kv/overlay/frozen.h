@@ -6,7 +6,7 @@
  * each page that the store changes or deletes. */
 #pragma once
 
-#include "kv/op/op.h"
+#include "kv/kv.h"
 
 struct kv_frozen; /* opaque */
 

@@ -151,16 +151,10 @@ uint64_t kv_overlay_version(struct kv_overlay *overlay, uint32_t database,
     return found.item.version;
 }
 
-static bool is_about_all(const struct kv_op *op)
-{
-    return op->opcode == KV_OP_SCAN || op->opcode == KV_OP_KEYS || op->opcode == KV_OP_DBSIZE ||
-           op->opcode == KV_OP_RANDOMKEY;
-}
-
 void kv_overlay_cost(struct kv_overlay *overlay, const struct kv_op *op, struct kv_cost *cost)
 {
     note_keys(overlay, op, true);
-    if (is_about_all(op))
+    if (kv_op_has_flag(op, OP_SEARCHES_KEYSPACE))
         *cost = (struct kv_cost){ 0 };
     else
         kv_op_cost(overlay->own, op, &(struct kv_in_flight){ .is_exact = true }, cost);
@@ -174,7 +168,7 @@ uint64_t kv_overlay_work(const struct kv_overlay *overlay)
 static void clear(struct kv_overlay *overlay, const struct kv_op *op,
                   const struct kv_listener *listener)
 {
-    const struct op_context ctx = { op, listener, overlay->own->store->clock_ms, NULL };
+    const struct op_context ctx = { .op = op, .listener = listener, .clock_ms = overlay->own->store->clock_ms };
     bool is_for_all = op->numbers[0] != 0;
 
     for (uint32_t i = 0; i < KV_DATABASES; i++) {
@@ -219,11 +213,11 @@ void kv_overlay_apply(struct kv_overlay *overlay, const struct kv_op *op,
                       const struct kv_listener *listener)
 {
     assert(overlay->has_begun);
-    assert(op->opcode != KV_OP_MULTI && op->opcode != KV_OP_SET_UNIX_TIME);
+    assert(!kv_op_has_flag(op, OP_NOT_IN_SCRIPTS));
     assert(op->opcode != KV_OP_KEYS);
-    if (is_about_all(op)) {
+    if (kv_op_has_flag(op, OP_SEARCHES_KEYSPACE)) {
         search(overlay, op, listener);
-    } else if (op->opcode == KV_OP_FLUSHDB) {
+    } else if (kv_op_has_flag(op, OP_FLUSHES)) {
         clear(overlay, op, listener);
     } else if (op->opcode == KV_OP_SWAPDB) {
         swap(overlay, op, listener);

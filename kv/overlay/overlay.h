@@ -10,7 +10,7 @@
  * not copied, and of large collections only the pages that its ops change. */
 #pragma once
 
-#include "kv/op/op.h"
+#include "kv/kv.h"
 
 struct kv_overlay; /* opaque */
 

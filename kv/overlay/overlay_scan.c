@@ -5,6 +5,7 @@
 
 #include "kv/base/glob.h"
 #include "kv/overlay/state.h"
+#include "kv/types/scan.h"
 
 #define RANDOM_TRIES 64
 
@@ -129,7 +130,7 @@ static bool is_untouched(const struct overlay_part *overlay)
 static void scan(const struct overlay_part *overlay, const struct kv_op *op,
                  const struct kv_listener *listener)
 {
-    bool has_new = op->numbers[0] == 0 && (op->options & KV_NO_STRINGS) == 0;
+    bool has_new = op->numbers[0] == 0 && (op->options & SCAN_NO_TYPE) == 0;
     struct kv_argument pattern = { 0 };
     struct merge merge;
     size_t offset = 0;
@@ -221,7 +222,7 @@ static void choose_key(const struct overlay_part *overlay, const struct op_conte
 void overlay_scan(struct overlay_part *overlay, const struct kv_op *op,
                   const struct kv_listener *listener)
 {
-    const struct op_context ctx = { op, listener, overlay->own->store->clock_ms, NULL };
+    const struct op_context ctx = { .op = op, .listener = listener, .clock_ms = overlay->own->store->clock_ms };
 
     if (op->opcode == KV_OP_DBSIZE)
         count_keys(overlay, &ctx);

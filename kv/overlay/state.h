@@ -1,7 +1,7 @@
 /* The internals of an overlay, for overlay.c and overlay_scan.c. */
 #pragma once
 
-#include "kv/op/context.h"
+#include "kv/op/key.h"
 #include "kv/overlay/overlay.h"
 
 /* The overlay's view of one database. */

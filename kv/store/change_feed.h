@@ -16,7 +16,8 @@
 #pragma once
 
 #include "kv/base/memory.h"
-#include "kv/store/notify.h"
+#include "kv/store/event.h"
+#include "kv/store/image.h"
 
 struct change {
     struct kv_change_id id;

@@ -15,7 +15,7 @@
 #include <stdint.h>
 
 #include "kv/base/siphash.h"
-#include "kv/record.h"
+#include "kv/base/limits.h"
 #include "kv/store/image.h"
 
 struct digest_item {

@@ -30,7 +30,8 @@
 #include <stdbool.h>
 #include <stdint.h>
 
-#include "kv/record.h"
+#include "kv/base/limits.h"
+#include "kv/collection/value_type.h"
 
 #define KV_IMAGE_SIZE 32
 #define KV_ITEM_HEAD_SIZE 24
@@ -53,16 +54,6 @@ struct kv_image {
     /* The newest change that the image includes (kv/store/change_feed.h). Like `unix_ms`, it is not
      * in the format above, and the caller must store it. */
     struct kv_change_id last_change;
-};
-
-/* The type of a value. Snapshots store these numbers, so they never change. */
-enum kv_type {
-    KV_TYPE_STRING,
-    KV_TYPE_LIST,
-    KV_TYPE_SET,
-    KV_TYPE_ZSET,
-    KV_TYPE_HASH,
-    KV_TYPE_STREAM
 };
 
 struct kv_item {

@@ -4,7 +4,7 @@
 #include <string.h>
 
 #include "kv/collection/collection.h"
-#include "kv/kv.h"
+#include "kv/store/store.h"
 #include "kv/store/chunk_hash.h"
 
 #define FLAG_EXPIRES 0x01u

@@ -7,7 +7,6 @@
  * arrived.
  *
  * These are only hints to the processor. They change no result. */
-#include "kv/op/op.h"
 #include "kv/store/state.h"
 
 #define LINE_SIZE 64
@@ -98,27 +97,4 @@ void kv_prefetch_growth(const struct kv *kv, const struct kv_key *keys, uint32_t
                                  table_next_split(&database->slots[keys[i].slot].table) };
     }
     prefetch_buckets(buckets, growing);
-}
-
-/* Prefetches only the first key of each record. An op with many keys prefetches the others
- * itself. */
-void kv_prefetch_records(const struct kv *kv, struct kv_record *records, uint32_t count)
-{
-    struct kv_key keys[KV_PREFETCH_MAX];
-
-    assert(count <= KV_PREFETCH_MAX);
-    if (count == 0)
-        return;
-    for (uint32_t i = 0; i < count; i++) {
-        const struct kv_record *record = &records[i];
-        keys[i] = record->type == KV_RECORD_OP
-                      ? kv_op_key(record->value)
-                      : (struct kv_key){ .bytes = record->key, .size = record->key_size };
-    }
-    kv_prefetch(kv, keys, count);
-    kv_prefetch_growth(kv, keys, count);
-    for (uint32_t i = 0; i < count; i++) {
-        records[i].slot = keys[i].slot;
-        records[i].key_hash = keys[i].hash;
-    }
 }

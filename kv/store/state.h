@@ -7,13 +7,13 @@
 #include "kv/base/memory.h"
 #include "kv/collection/builder.h"
 #include "kv/collection/collection.h"
-#include "kv/kv.h"
+#include "kv/store/store.h"
 #include "kv/store/change_feed.h"
 #include "kv/store/chunk_hash.h"
 #include "kv/store/digest.h"
 #include "kv/store/expiry_heap.h"
 #include "kv/store/item.h"
-#include "kv/store/notify.h"
+#include "kv/store/event.h"
 #include "kv/store/table.h"
 
 struct slot {
@@ -97,7 +97,8 @@ struct store {
     const struct kv_listener *counted; /* the listener whose reply is being measured; or NULL */
     uint64_t told;                     /* the size of that reply so far */
     const struct kv_observer *observer; /* gets notifications; or NULL */
-    const struct kv_op *observed;       /* the op being applied; NULL if nobody wants its events */
+    /* The op that is being applied; NULL if nobody listens to its keyspace notifications. */
+    const struct op_context *observed;
     struct change_feed own_feed;
     const struct change_feed
         *changes; /* the change feed that reads see; in an overlay, the real store's */
@@ -225,6 +226,10 @@ uint32_t kv_release_database(struct kv *kv, uint32_t blocks);
 void kv_note_stale(struct kv *kv, const struct place *place, const struct kv_item *item);
 void kv_sweep(struct store *store, uint32_t count);
 
+/* Empties a database. If it has at most `*few` keys, they are removed one by one and subtracted from
+ * `*few`, which begins at KV_CLEAR_KEYS_MAX. Otherwise it is put aside for kv_free_cleared(). */
+#define KV_CLEAR_KEYS_MAX 1024
+void kv_clear(struct kv *kv, uint64_t *few);
 /* Removes all keys from a slot, one by one. */
 void kv_empty_slot(struct kv *kv, uint32_t slot);
 

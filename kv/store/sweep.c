@@ -6,7 +6,7 @@
  * A set is queued whenever it is written with such an index, under whatever key. The queue stores
  * its hash bucket, which is searched in all databases: that needs no copy of the key, and survives
  * SWAPDB. */
-#include "kv/op/context.h"
+#include "kv/store/state.h"
 
 /* Before a set is queued, this many of the latest entries are checked for it. A duplicate is
  * harmless. */

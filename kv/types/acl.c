@@ -1,6 +1,6 @@
 #include "kv/types/acl.h"
 
-#include "kv/op/context.h"
+#include "kv/op/cost.h"
 
 #define TEXT(text) ((struct kv_argument){ (const uint8_t *)(text), sizeof(text) - 1 })
 #define NEW_USER "off -@all "
@@ -158,7 +158,7 @@ static struct kv_argument rights_of(const struct found *user, const struct kv_ar
     return is_word(name, KV_DEFAULT_USER) ? TEXT(KV_DEFAULT_RIGHTS) : TEXT(NEW_USER);
 }
 
-void op_set_user(struct kv *kv, const struct op_context *ctx)
+static void acl_setuser(struct kv *kv, const struct op_context *ctx)
 {
     struct kv *users = kv_database_of(kv, KV_USERS);
     struct kv_argument name = { 0 }, word;
@@ -179,9 +179,7 @@ void op_set_user(struct kv *kv, const struct op_context *ctx)
     if (refusal == NULL && size > KV_USER_RIGHTS_MAX)
         refusal = "ERR a user has at most 16384 bytes of rules";
     if (refusal != NULL) {
-        op_reply(ctx, &(struct kv_reply){ .type = KV_REPLY_ERROR_TEXT,
-                                          .bytes = (const uint8_t *)refusal,
-                                          .size = (uint32_t)strlen(refusal) });
+        op_reply_error_text(ctx, refusal);
     } else {
         op_write(users, &user.place, &(struct content){ .value = rights, .size = size });
         op_reply_plain(ctx, KV_REPLY_OK);
@@ -189,6 +187,50 @@ void op_set_user(struct kv *kv, const struct op_context *ctx)
     }
     op_scratch_release(users, rights, room);
 }
+
+/* Whether all names and words have a size that they may have. */
+static bool users_are_valid(const struct kv_op *op)
+{
+    const bool are_names = op->opcode == KV_OP_ACL_DELUSER;
+    struct kv_argument argument;
+    size_t offset = 0;
+
+    for (uint32_t i = 0; kv_op_next(op, &offset, &argument); i++)
+        if (argument.size == 0 || ((are_names || i == 0) && argument.size > KV_USER_NAME_MAX) ||
+            memchr(argument.bytes, ' ', argument.size) != NULL ||
+            memchr(argument.bytes, '\0', argument.size) != NULL ||
+            (*argument.bytes == '!' && argument.size != KV_USER_HASH_SIZE))
+            return false;
+    return op->arguments_size <= KV_USER_RIGHTS_MAX;
+}
+
+/* Whether the call only switches a user off who is in the store already, or is the default one. */
+static bool switches_off(const struct estimate *estimate)
+{
+    static const struct kv_argument off = { (const uint8_t *)"off", 3 };
+    static const struct kv_argument first = { (const uint8_t *)KV_DEFAULT_USER,
+                                              sizeof KV_DEFAULT_USER - 1 };
+    struct found user;
+
+    return estimate->op->count == 2 && op_is_same(&estimate->second, &off) &&
+           (op_is_same(&estimate->key, &first) ||
+            op_find(kv_database(estimate->kv, KV_USERS), &estimate->key, &user));
+}
+
+/* A user can be locked out however full the store is. Each word is compared with all that the user
+ * has. */
+static void users_cost(const struct estimate *estimate)
+{
+    const struct kv_op *op = estimate->op;
+
+    if (op->opcode == KV_OP_ACL_SETUSER && !switches_off(estimate))
+        estimate->cost->grown = op->arguments_size + (uint64_t)op->count * COST_ITEM_BYTES;
+    estimate->cost->uses_reserve = true;
+    cost_replies(estimate, 0);
+}
+
+/* ACL_SETUSER username rule… (kv/types/acl.h) -> OK. */
+OP_DEFINE(ACL_SETUSER, LEVEL(4), ACL(OP_WITHOUT_KEYS), .name = "acl_setuser", .flags = OP_CHANGES_USERS, .arguments = { .values = 1, .optional = KV_USER_WORDS_MAX }, .is_valid = users_are_valid, .apply = acl_setuser, .cost = users_cost);
 
 static void store_default(struct kv *users)
 {
@@ -199,7 +241,7 @@ static void store_default(struct kv *users)
     op_write(users, &user.place, &(struct content){ .value = rights.bytes, .size = rights.size });
 }
 
-void op_delete_users(struct kv *kv, const struct op_context *ctx)
+static void acl_deluser(struct kv *kv, const struct op_context *ctx)
 {
     struct kv *users = kv_database_of(kv, KV_USERS);
     struct kv_argument name;
@@ -214,28 +256,15 @@ void op_delete_users(struct kv *kv, const struct op_context *ctx)
         op_remove(users, &user.place);
         count++;
     }
-    if (count > 0 && users->keys == 0 && (ctx->op->options & KV_KEEP_DEFAULT) != 0)
+    if (count > 0 && users->keys == 0 && (ctx->op->options & DELUSER_KEEP_DEFAULT) != 0)
         store_default(users);
     op_reply_number(ctx, count);
     if (count > 0)
         tell_change(kv);
 }
 
-/* Whether all names and words have a size that they may have. */
-bool op_users_are_valid(const struct kv_op *op)
-{
-    const bool are_names = op->opcode == KV_OP_ACL_DELUSER;
-    struct kv_argument argument;
-    size_t offset = 0;
-
-    for (uint32_t i = 0; kv_op_next(op, &offset, &argument); i++)
-        if (argument.size == 0 || ((are_names || i == 0) && argument.size > KV_USER_NAME_MAX) ||
-            memchr(argument.bytes, ' ', argument.size) != NULL ||
-            memchr(argument.bytes, '\0', argument.size) != NULL ||
-            (*argument.bytes == '!' && argument.size != KV_USER_HASH_SIZE))
-            return false;
-    return op->arguments_size <= KV_USER_RIGHTS_MAX;
-}
+/* ACL_DELUSER username… -> how many users were deleted. */
+OP_DEFINE(ACL_DELUSER, LEVEL(4), ACL(OP_WITHOUT_KEYS), .name = "acl_deluser", .flags = OP_CHANGES_USERS, .arguments = { .values = 1, .optional = KV_USER_WORDS_MAX - 1 }, .options = DELUSER_KEEP_DEFAULT, .is_valid = users_are_valid, .apply = acl_deluser, .cost = users_cost);
 
 /* -- All of them ------------------------------------------------------------------------------- */
 

@@ -24,6 +24,10 @@
 #define KV_USER_WORDS_MAX 256u    /* in a change */
 #define KV_USER_HASH_SIZE 65u     /* a word with a hash */
 
+/* An option of ACL DELUSER from feature level 5 on: when the last user is deleted, the default user is
+ * stored instead. So the store shows for ever that it has had users. */
+#define DELUSER_KEEP_DEFAULT 0x0001u
+
 /* Changes the `*size` bytes of a user's words by one more, as SET_USER does. `rights` has room for
  * the word and a space, and for KV_DEFAULT_RIGHTS. Returns NULL, or why the word is refused: "ERR
  * Error in ACL SETUSER: …". */

@@ -4,7 +4,7 @@
 #include <string.h>
 
 #include "kv/base/bytes.h"
-#include "kv/op/context.h"
+#include "kv/op/cost.h"
 
 /* Holds the sum of any two numbers of 64 bits. */
 __extension__ typedef __int128 wide;
@@ -49,7 +49,7 @@ static void start(const struct kv_op *op, size_t *at)
     (void)kv_op_next(op, at, &key);
 }
 
-bool op_fields_are_valid(const struct kv_op *op)
+static bool fields_are_valid(const struct kv_op *op)
 {
     struct kv_field field;
     size_t at;
@@ -62,7 +62,8 @@ bool op_fields_are_valid(const struct kv_op *op)
     return true;
 }
 
-uint64_t op_fields_end(const struct kv_op *op)
+/* The length that a string needs to hold all fields that the op writes. */
+static uint64_t fields_end(const struct kv_op *op)
 {
     struct kv_field field;
     uint64_t end = 0;
@@ -116,7 +117,7 @@ static bool change(const struct kv_field *field, wide was, wide *number)
 
 /* -- Calls ------------------------------------------------------------------------------------- */
 
-void op_get_fields(const struct kv *kv, const struct op_context *ctx)
+static void bitfield_ro(const struct kv *kv, const struct op_context *ctx)
 {
     struct kv_field field;
     struct found found;
@@ -131,6 +132,11 @@ void op_get_fields(const struct kv *kv, const struct op_context *ctx)
     }
 }
 
+/* BITFIELD_RO key field… (kv/types/bitfield.h) -> array of the fields' values. */
+OP_DEFINE(BITFIELD_RO, LEVEL(3), ACL(OP_READS), .name = "bitfield_ro", .types = OP_TYPE_STRING,
+          .arguments = { .keys = 1, .optional = OP_MANY }, .is_valid = fields_are_valid,
+          .read = bitfield_ro, .cost = cost_numbers);
+
 static bool fields_change(const struct kv_op *op, const struct kv_item *item)
 {
     struct kv_field field;
@@ -142,7 +148,7 @@ static bool fields_change(const struct kv_op *op, const struct kv_item *item)
         if (field.action != KV_FIELD_GET &&
             change(&field, load(&field, item->value, item->value_size), &number))
             return true;
-    return op_fields_end(op) > item->value_size;
+    return fields_end(op) > item->value_size;
 }
 
 /* A value whose fields change: a copy, or the stored one. */
@@ -207,14 +213,14 @@ static void begin_change(const struct op_context *ctx, struct target *target)
 
 /* As in Redis, the value grows to hold all fields that are to be written, even if none of them
  * changes in the end. */
-void op_change_fields(struct kv *kv, const struct op_context *ctx)
+static void bitfield(struct kv *kv, const struct op_context *ctx)
 {
     struct target target = { .kv = kv };
     struct kv_field field;
     size_t at;
 
     (void)op_find_first(kv, ctx, &target.old);
-    const uint64_t old_size = target.old.item.value_size, end = op_fields_end(ctx->op);
+    const uint64_t old_size = target.old.item.value_size, end = fields_end(ctx->op);
     const uint64_t size = end > old_size ? end : old_size;
     if (!op_may_stretch(kv, ctx, old_size, size))
         return;
@@ -242,3 +248,16 @@ void op_change_fields(struct kv *kv, const struct op_context *ctx)
              &(struct content){ target.copy, target.size, target.old.item.expires_ms });
     op_scratch_release(kv, target.copy, size);
 }
+
+static void bitfield_cost(const struct estimate *estimate)
+{
+    cost_extends(estimate, fields_end(estimate->op));
+    estimate->cost->told += (uint64_t)estimate->op->count * OP_REPLY_BYTES;
+}
+
+/* BITFIELD key field… -> array: each field's value, before a SET and after an INCRBY; null if
+ * OVERFLOW FAIL has prevented the change. */
+OP_DEFINE(BITFIELD, LEVEL(3), ACL(OP_UPDATES), .name = "bitfield", .types = OP_TYPE_STRING,
+          .flags = OP_DENYOOM, .arguments = { .keys = 1, .optional = OP_MANY },
+          .options = KV_IN_PARTS, .is_valid = fields_are_valid, .apply = bitfield,
+          .cost = bitfield_cost, .event = { KV_EVENT_STRING, "setbit" });

@@ -1,8 +1,9 @@
 /* Calls about the bits of a value. As in Redis, bit 0 is the highest bit of the first byte. */
+#include "kv/types/bitmap.h"
+
 #include <string.h>
 
-#include "kv/op/context.h"
-#include "kv/op/work.h"
+#include "kv/op/cost.h"
 
 static uint32_t bit_at(const uint8_t *bytes, uint64_t bit)
 {
@@ -11,7 +12,7 @@ static uint32_t bit_at(const uint8_t *bytes, uint64_t bit)
 
 /* -- One bit ----------------------------------------------------------------------------------- */
 
-void op_get_bit(const struct kv *kv, const struct op_context *ctx)
+static void getbit(const struct kv *kv, const struct op_context *ctx)
 {
     struct found found;
     uint64_t bit = (uint64_t)ctx->op->numbers[0];
@@ -20,6 +21,11 @@ void op_get_bit(const struct kv *kv, const struct op_context *ctx)
     op_reply_number(ctx, bit / 8 < found.item.value_size ? bit_at(found.item.value, bit) : 0);
 }
 
+/* GETBIT key; offset -> the bit. */
+OP_DEFINE(GETBIT, LEVEL(3), ACL(OP_READS), .name = "getbit", .types = OP_TYPE_STRING,
+          .arguments = { .keys = 1 }, .numbers = { OP_NATURAL }, .read = getbit,
+          .cost = cost_small);
+
 static bool bit_changes(const struct kv_op *op, const struct kv_item *item)
 {
     const uint64_t bit = (uint64_t)op->numbers[0];
@@ -27,7 +33,7 @@ static bool bit_changes(const struct kv_op *op, const struct kv_item *item)
     return bit / 8 >= item->value_size || bit_at(item->value, bit) != op->numbers[1];
 }
 
-void op_set_bit(struct kv *kv, const struct op_context *ctx)
+static void setbit(struct kv *kv, const struct op_context *ctx)
 {
     struct found old;
     uint64_t bit = (uint64_t)ctx->op->numbers[0];
@@ -48,6 +54,18 @@ void op_set_bit(struct kv *kv, const struct op_context *ctx)
     }
     op_reply_number(ctx, was);
 }
+
+static void setbit_cost(const struct estimate *estimate)
+{
+    cost_extends(estimate, (uint64_t)estimate->op->numbers[0] / 8 + 1);
+}
+
+/* SETBIT key; offset, 0 or 1 -> the old bit. Setting a bit to its old value is no change of the
+ * key. */
+OP_DEFINE(SETBIT, LEVEL(3), ACL(OP_UPDATES), .name = "setbit", .types = OP_TYPE_STRING,
+          .flags = OP_DENYOOM, .arguments = { .keys = 1 }, .numbers = { OP_NATURAL, OP_BOOLEAN },
+          .options = KV_IN_PARTS, .apply = setbit, .cost = setbit_cost,
+          .event = { KV_EVENT_STRING, "setbit" });
 
 /* -- Several values ---------------------------------------------------------------------------- */
 
@@ -75,7 +93,7 @@ static void combine(const struct kv *kv, uint8_t *bits, const struct kv_item *it
     }
 }
 
-void op_combine_bits(struct kv *kv, const struct op_context *ctx)
+static void bitop(struct kv *kv, const struct op_context *ctx)
 {
     const enum kv_combination how = (enum kv_combination)ctx->op->numbers[0];
     struct kv_argument to, key;
@@ -113,6 +131,39 @@ void op_combine_bits(struct kv *kv, const struct op_context *ctx)
     op_scratch_release(kv, bits, size);
     op_reply_number(ctx, (int64_t)size);
 }
+
+/* Several values are combined into one, which is as long as the longest. */
+static void bitop_cost(const struct estimate *estimate)
+{
+    const struct kv_argument *to = &estimate->key;
+    struct kv_argument key;
+    size_t offset = kv_argument_size(to->size);
+    uint64_t longest = 0;
+
+    while (kv_op_next(estimate->op, &offset, &key)) {
+        uint64_t size = cost_value_size(estimate, &key);
+        estimate->cost->work += size;
+        longest = larger(longest, size);
+    }
+    estimate->cost->work += longest * WORK_BYTE;
+    estimate->cost->sources = 1; /* only the longest counts */
+    estimate->cost->grown += longest + to->size + COST_ITEM_BYTES;
+    cost_writes_value(estimate, longest);
+    cost_replies(estimate, 0);
+}
+
+static bool bitop_is_valid(const struct kv_op *op)
+{
+    return op->numbers[0] != KV_COMBINE_NOT || op->count == 2;
+}
+
+/* BITOP destination key…; enum kv_combination -> the length of the result. Shorter strings are
+ * padded with zeros. */
+OP_DEFINE(BITOP, LEVEL(3), ACL(OP_WRITES, OP_READS), .name = "bitop", .types = OP_TYPE_STRING,
+          .flags = OP_DENYOOM | OP_COPIES | OP_STORES,
+          .arguments = { .keys = 1, .repeat = 1, .repeats_key = true }, .numbers = { OP_ONE_OF_4 },
+          .is_valid = bitop_is_valid, .apply = bitop, .cost = bitop_cost,
+          .event = { KV_EVENT_STRING, "set" });
 
 /* -- Ranges of bits ---------------------------------------------------------------------------- */
 
@@ -170,7 +221,7 @@ static struct range in_bits(struct range bytes)
 /* The range of bits that the call names. */
 static struct range named_bits(const struct op_context *ctx, uint64_t size, bool is_strict)
 {
-    return op_has(ctx, KV_IN_BITS) ? op_range(ctx->op, size * 8, is_strict)
+    return op_has(ctx, BITMAP_BIT) ? op_range(ctx->op, size * 8, is_strict)
                                    : in_bits(op_range(ctx->op, size, is_strict));
 }
 
@@ -180,7 +231,7 @@ static void note_read(const struct kv *kv, const struct op_context *ctx, uint64_
     work_count(kv, ctx, size / 4);
 }
 
-void op_count_bits(const struct kv *kv, const struct op_context *ctx)
+static void bitcount(const struct kv *kv, const struct op_context *ctx)
 {
     struct found found;
 
@@ -190,8 +241,19 @@ void op_count_bits(const struct kv *kv, const struct op_context *ctx)
     note_read(kv, ctx, range.size / 8);
 }
 
+static void bitcount_cost(const struct estimate *estimate)
+{
+    estimate->cost->work = cost_value_size(estimate, &estimate->key) / 4;
+    cost_replies(estimate, 0);
+}
+
+/* BITCOUNT key; start, end -> how many bits in that range are 1. */
+OP_DEFINE(BITCOUNT, LEVEL(3), ACL(OP_READS), .name = "bitcount", .types = OP_TYPE_STRING,
+          .arguments = { .keys = 1 }, .numbers = { OP_INTEGER, OP_INTEGER }, .options = BITMAP_BIT,
+          .read = bitcount, .cost = bitcount_cost);
+
 /* As in Redis, a value counts as followed by endless zeros, unless the call gives an end. */
-void op_find_bit(const struct kv *kv, const struct op_context *ctx)
+static void bitpos(const struct kv *kv, const struct op_context *ctx)
 {
     struct kv_argument arguments[2]; /* key, bit */
     struct found found;
@@ -206,6 +268,23 @@ void op_find_bit(const struct kv *kv, const struct op_context *ctx)
     uint64_t at = find_bit(found.item.value, range, wanted);
     note_read(kv, ctx, (at - range.from) / 8);
     bool is_found = at < range.from + range.size;
-    bool has_zeros_after = range.size > 0 && wanted == 0 && !op_has(ctx, KV_TO_GIVEN);
+    bool has_zeros_after = range.size > 0 && wanted == 0 && !op_has(ctx, BITPOS_END);
     op_reply_number(ctx, is_found || has_zeros_after ? (int64_t)at : -1);
 }
+
+/* Whether the second argument is one byte, 0 or 1. */
+static bool bitpos_is_valid(const struct kv_op *op)
+{
+    struct kv_argument bit = { 0 };
+    size_t offset = 0;
+
+    (void)kv_op_next(op, &offset, &bit);
+    (void)kv_op_next(op, &offset, &bit);
+    return bit.size == 1 && bit.bytes[0] <= 1;
+}
+
+/* BITPOS key bit (one byte: 0 or 1); start, end -> the offset of the first such bit; -1: none. */
+OP_DEFINE(BITPOS, LEVEL(3), ACL(OP_READS), .name = "bitpos", .types = OP_TYPE_STRING,
+          .arguments = { .keys = 1, .values = 1 }, .numbers = { OP_INTEGER, OP_INTEGER },
+          .options = BITMAP_BIT | BITPOS_END, .is_valid = bitpos_is_valid, .read = bitpos,
+          .cost = bitcount_cost);

@@ -1,83 +1,11 @@
-/* Clears databases of any size at once, and exchanges two of them.
- *
- * Up to REMOVE_KEYS_MAX keys are removed one by one. A larger database is put aside whole: its
- * tables, items, heap and a save under way move to a separate `struct kv`, and the database itself
- * is then empty. The save goes on in the old content, which no longer changes. kv_free_cleared()
- * frees that content little by little.
- *
- * The next key then needs new tables, half a MiB. With a lower limit, a client could exhaust the
- * memory by setting one key and clearing all, again and again. */
-#include <assert.h>
-#include <string.h>
+/* Whole databases: FLUSHDB, FLUSHALL, SWAPDB and DBSIZE. */
+#include "kv/op/cost.h"
 
-#include "kv/op/context.h"
-
-#define REMOVE_KEYS_MAX 1024
-
-/* -- Removing ---------------------------------------------------------------------------------- */
-
-static void note(void *context, uint32_t item)
-{
-    *(uint32_t *)context = item;
-}
-
-/* The cursor moves on only when its bucket is empty, so no keys are left before it. */
-void kv_empty_slot(struct kv *kv, uint32_t slot)
-{
-    const struct table *table = &kv->slots[slot].table;
-    uint64_t cursor = 0;
-
-    while (table->keys > 0) {
-        memory_step(&kv->memory);
-        uint32_t item = ITEM_NONE;
-        uint64_t next = table_scan(table, &kv->items, cursor, note, &item);
-        if (item != ITEM_NONE)
-            kv_remove_item(kv, item);
-        else
-            cursor = next;
-    }
-}
-
-static void remove_all(struct kv *kv)
-{
-    kv_step(kv, KV_SLOTS * sizeof(struct slot) / 8);
-    for (uint32_t slot = 0; kv->keys > 0; slot++)
-        kv_empty_slot(kv, slot);
-}
-
-/* -- Putting aside ----------------------------------------------------------------------------- */
-
-static void put_aside(struct kv *kv)
-{
-    struct store *store = kv->store;
-    struct kv *old = (struct kv *)memory_alloc(&kv->memory, sizeof(*kv));
-
-    memcpy(old, kv, sizeof(*kv)); /* with all memory, its own too */
-    old->items.memory = &old->memory;
-    old->next_cleared = store->cleared;
-    store->cleared = old;
-    store->cleared_bytes += old->memory.bytes;
-    for (uint32_t i = 0; i < KV_DATABASES; i++)
-        if (store->saved[i] == kv)
-            store->saved[i] = old;
-
-    kv->memory.bytes = 0;
-    kv->saving.is_under_way = false;
-    kv_make_empty(kv);
-}
-
-/* `few`: how many keys may still be removed one by one. */
-static void clear(struct kv *kv, uint64_t *few)
+static void flush(struct kv *kv, uint64_t *few)
 {
     if (kv->keys > 0)
-        observe_database(kv, "\0flushdb");
-    if (kv->keys > *few) {
-        put_aside(kv);
-    } else if (kv->keys > 0) {
-        *few -= kv->keys;
-        remove_all(kv);
-    }
-    assert(kv->keys == 0);
+        observe_database(kv, "flushdb");
+    kv_clear(kv, few);
 }
 
 static void tell_swap(const struct store *store)
@@ -86,22 +14,32 @@ static void tell_swap(const struct store *store)
         store->observer->on_swap(store->observer->context);
 }
 
-void op_clear(struct kv *kv, const struct op_context *ctx)
+static void flushdb(struct kv *kv, const struct op_context *ctx)
 {
-    uint64_t few = REMOVE_KEYS_MAX;
+    uint64_t few = KV_CLEAR_KEYS_MAX;
 
     if (ctx->op->numbers[0] == 0)
-        clear(kv, &few);
+        flush(kv, &few);
     for (uint32_t i = 0; ctx->op->numbers[0] != 0 && i < KV_DATABASES; i++)
-        clear(kv_database_of(kv, i), &few);
+        flush(kv_database_of(kv, i), &few);
     tell_swap(kv->store);
     op_reply_plain(ctx, KV_REPLY_OK);
 }
 
-/* -- Exchanging -------------------------------------------------------------------------------- */
+/* Its work is the size of the tables. */
+static void flushdb_cost(const struct estimate *estimate)
+{
+    uint64_t databases = estimate->op->numbers[0] == 0 ? 1 : estimate->kv->store->database_count;
+
+    estimate->cost->work = databases * KV_SLOTS * sizeof(struct slot);
+    cost_replies(estimate, 0);
+}
+
+/* FLUSHDB; 1 for FLUSHALL -> OK. */
+OP_DEFINE(FLUSHDB, LEVEL(3), ACL(OP_UPDATES | OP_ON_ALL_KEYS), .name = "flushall", .flags = OP_FLUSHES, .numbers = { OP_BOOLEAN }, .apply = flushdb, .cost = flushdb_cost);
 
 /* Whatever is in them: a database itself is small. */
-void op_swap(struct kv *kv, const struct op_context *ctx)
+static void swapdb(struct kv *kv, const struct op_context *ctx)
 {
     struct kv *one = kv_database_of(kv, (uint32_t)ctx->op->numbers[0]);
     struct kv *other = kv_database_of(kv, (uint32_t)ctx->op->numbers[1]);
@@ -119,57 +57,34 @@ void op_swap(struct kv *kv, const struct op_context *ctx)
     for (int i = 0; i < 2; i++)
         if (store->database_count <= ctx->op->numbers[i])
             store->database_count = (uint32_t)ctx->op->numbers[i] + 1;
-    observe_database(one, "\0swapdb");
-    observe_database(other, "\0swapdb");
+    observe_database(one, "swapdb");
+    observe_database(other, "swapdb");
     tell_swap(store);
     op_reply_plain(ctx, KV_REPLY_OK);
 }
 
-/* -- Giving back ------------------------------------------------------------------------------- */
-
-/* The link to the first database that can be freed now. Those that are being saved have to wait:
- * at most KV_DATABASES. */
-static struct kv **find_cleared(struct store *store)
+/* Any key may have any other value afterwards. */
+static void swapdb_cost(const struct estimate *estimate)
 {
-    struct kv **link = &store->cleared;
+    const int64_t *numbers = estimate->op->numbers;
 
-    while (*link != NULL && (*link)->saving.is_under_way)
-        link = &(*link)->next_cleared;
-    return link;
+    estimate->cost->collection =
+        cost_weight_of_bytes(COLLECTION_PACKED_MAX +
+                        larger(kv_database(estimate->kv, (uint32_t)numbers[0])->pages_bytes,
+                               kv_database(estimate->kv, (uint32_t)numbers[1])->pages_bytes));
+    estimate->cost->takes = true;
+    cost_writes_value(estimate, estimate->kv->store->value_size_max);
+    cost_adds_element(estimate, estimate->kv->store->element_size_max);
+    cost_replies(estimate, 0);
 }
 
-bool kv_has_cleared(const struct kv *kv)
+/* SWAPDB; two databases -> OK. The databases exchange their keys. */
+OP_DEFINE(SWAPDB, LEVEL(4), ACL(OP_UPDATES | OP_ON_ALL_KEYS), .name = "swapdb", .numbers = { OP_DATABASE, OP_DATABASE }, .apply = swapdb, .cost = swapdb_cost);
+
+static void dbsize(const struct kv *kv, const struct op_context *ctx)
 {
-    return kv->store->freed != NULL || *find_cleared(kv->store) != NULL ||
-           kv->store->pages.dropped != 0 || kv->store->stale.count > 0;
+    op_reply_number(ctx, (int64_t)kv->keys);
 }
 
-static struct kv *take_from_list(struct store *store)
-{
-    struct kv **link = find_cleared(store);
-    struct kv *taken = *link;
-    *link = taken->next_cleared;
-    return taken;
-}
-
-void kv_free_cleared(struct kv *kv, uint32_t blocks)
-{
-    struct store *store = kv->store;
-
-    if (!pages_give_back(&store->pages, blocks))
-        kv_sweep(store, blocks);
-    if (store->freed == NULL && *find_cleared(store) != NULL)
-        store->freed = take_from_list(store);
-    if (store->freed == NULL)
-        return;
-    struct memory memory = store->freed->memory;
-    const uint64_t before = memory.bytes;
-    blocks = kv_release_database(store->freed, blocks);
-    memory = store->freed->memory;
-    if (blocks > 0) {
-        assert(memory.bytes == sizeof(*store->freed));
-        memory_release(&memory, store->freed, sizeof(*store->freed));
-        store->freed = NULL;
-    }
-    store->cleared_bytes -= before - memory.bytes;
-}
+/* DBSIZE -> the number of keys, including expired ones that are not yet freed. */
+OP_DEFINE(DBSIZE, LEVEL(3), ACL(OP_WITHOUT_KEYS), .name = "dbsize", .flags = OP_SEARCHES_KEYSPACE, .read = dbsize, .cost = cost_small);

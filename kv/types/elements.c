@@ -1,143 +1,10 @@
-/* Calls about the elements of a collection, whatever its type: of a hash, these are its fields with
- * their values. */
+/* What the ops on hashes, sets and sorted sets share. An element of a hash is a field with its value. */
+#include "kv/types/elements.h"
+
 #include <assert.h>
 
 #include "kv/base/glob.h"
-#include "kv/op/context.h"
-#include "kv/op/work.h"
-
-/* -- Collections of keys ----------------------------------------------------------------------- */
-
-/* Costs are computed before the type is checked. A key of another type then counts as missing. */
-static void open_found(const struct kv *kv, const struct op_context *ctx, struct opened *opened)
-{
-    const enum kv_type type = op_value_type(ctx->op);
-    struct collection_value value = { type, false, (const uint8_t *)"", 0 };
-
-    if (opened->found.item.version != 0 && op_takes_type(ctx->op, opened->found.item.type))
-        value = kv_collection_of(&opened->found.item);
-    opened->has_changed = false;
-    collection_open(&opened->elements, kv->items.pages, &value);
-}
-
-void op_open(const struct kv *kv, const struct op_context *ctx, struct opened *opened)
-{
-    (void)op_find_first(kv, ctx, &opened->found);
-    open_found(kv, ctx, opened);
-}
-
-void op_open_key(const struct kv *kv, const struct op_context *ctx, const struct kv_argument *key,
-                 struct opened *opened)
-{
-    (void)op_find(kv, key, &opened->found);
-    open_found(kv, ctx, opened);
-}
-
-void op_begin_change(struct kv *kv, struct opened *opened)
-{
-    const bool is_dead = opened->found.item.version == 0; /* or not there */
-
-    if (!opened->has_changed)
-        opened->old = kv_open_item(kv, &opened->found.place, is_dead);
-    opened->has_changed = true;
-}
-
-static void begin_put(struct kv *kv, struct opened *opened, const struct element *element)
-{
-    kv_note_size(kv->store, element_size(opened->elements.type, element));
-    op_begin_change(kv, opened);
-}
-
-bool op_put(struct kv *kv, struct opened *opened, const struct element *element)
-{
-    begin_put(kv, opened, element);
-    return collection_put(&opened->elements, element);
-}
-
-void op_put_there(struct kv *kv, struct opened *opened, const struct lookup *lookup,
-                  const struct element *element)
-{
-    begin_put(kv, opened, element);
-    collection_put_there(&opened->elements, lookup, element);
-}
-
-static struct kv_item item_of(struct kv *kv, const struct place *place,
-                              const struct collection_value *value, uint64_t expires_ms)
-{
-    return (struct kv_item){
-        .key = place->key,
-        .value = value->bytes,
-        .key_size = place->key_size,
-        .value_size = value->size,
-        .version = ++kv->store->last_version,
-        .expires_ms = expires_ms,
-        .type = value->type,
-        .is_large = value->is_large,
-    };
-}
-
-void op_end_change(struct kv *kv, struct opened *opened)
-{
-    const struct collection_value value = collection_value(&opened->elements);
-    struct place *place = &opened->found.place;
-
-    if (!opened->has_changed)
-        return;
-    if (kv->store->observed != NULL)
-        observe_elements(kv, place, value.size == 0);
-    const struct kv_item item = item_of(kv, place, &value, opened->found.item.expires_ms);
-    kv_close_item(kv, place, value.size == 0 ? NULL : &item, opened->old);
-}
-
-void op_write_collection(struct kv *kv, const struct kv_argument *key,
-                         struct collection *collection)
-{
-    const struct collection_value value = collection_value(collection);
-    struct found old;
-
-    bool exists = op_find(kv, key, &old);
-    if (value.size > 0) {
-        if (kv->store->observed != NULL)
-            observe_write(kv, &old.place);
-        const struct kv_item item = item_of(kv, &old.place, &value, 0);
-        kv_write_item(kv, &old.place, &item);
-    } else if (exists) {
-        op_remove(kv, &old.place);
-    }
-}
-
-bool op_is_full(const struct kv_item *item)
-{
-    const struct collection_value value = kv_collection_of(item);
-
-    return collection_sums(&value).count > OP_ELEMENTS_MAX;
-}
-
-void op_store_result(struct kv *kv, const struct op_context *ctx, op_combine *combine)
-{
-    struct collection result;
-    struct kv_argument to;
-
-    op_arguments(ctx, &to, 1);
-    if (!combine(kv, ctx, 1, &result))
-        return;
-    op_reply_number(ctx, collection_count(&result));
-    op_write_collection(kv, &to, &result);
-}
-
-void op_reply_result(const struct kv *kv, const struct op_context *ctx, op_combine *combine,
-                     void (*tell)(const struct op_context *ctx, const struct collection *result))
-{
-    const uint64_t pages_bytes = kv->items.pages->memory.bytes;
-    struct collection result;
-
-    if (!combine(kv, ctx, 0, &result))
-        return;
-    tell(ctx, &result);
-    const struct collection_value value = collection_value(&result);
-    collection_drop(kv->items.pages, &value);
-    pages_shrink_to(kv->items.pages, pages_bytes);
-}
+#include "kv/types/scan.h"
 
 /* -- Adding and removing ----------------------------------------------------------------------- */
 
@@ -150,47 +17,30 @@ static void skip_key(const struct kv_op *op, size_t *at)
     (void)kv_op_next(op, at, &key);
 }
 
-bool op_has_too_long(const struct op_context *ctx)
+bool elements_put(struct kv *kv, const struct op_context *ctx, bool replaces, int64_t *added)
 {
-    struct kv_argument argument;
-    uint32_t longest = 0;
-    size_t at;
-
-    for (skip_key(ctx->op, &at); kv_op_next(ctx->op, &at, &argument);)
-        longest = argument.size > longest ? argument.size : longest;
-    return op_is_too_long(ctx, longest);
-}
-
-/* Fields with their values, or members. A member that is already there changes nothing. */
-void op_put_elements(struct kv *kv, const struct op_context *ctx)
-{
-    const bool has_values = op_value_type(ctx->op) == KV_TYPE_HASH;
-    const bool is_new_only = !has_values || op_has(ctx, KV_IF_ABSENT);
+    const bool has_values = op_takes_type(ctx, KV_TYPE_HASH);
     struct element element = { 0 };
     struct lookup lookup;
     struct opened opened;
-    int64_t added = 0;
     size_t at;
 
     if (op_has_too_long(ctx))
-        return;
+        return false;
+    *added = 0;
     op_open(kv, ctx, &opened);
     skip_key(ctx->op, &at);
-    while (kv_op_next(ctx->op, &at, &element.name) &&
-           (!has_values || kv_op_next(ctx->op, &at, &element.value))) {
+    while (kv_op_next(ctx->op, &at, &element.name) && (!has_values || kv_op_next(ctx->op, &at, &element.value))) {
         const bool is_new = !collection_look_up(&opened.elements, &element.name, &lookup);
-        if (is_new || !is_new_only)
+        if (is_new || replaces)
             op_put_there(kv, &opened, &lookup, &element);
-        added += is_new;
+        *added += is_new;
     }
     op_end_change(kv, &opened);
-    if (op_has(ctx, KV_AS_WORD))
-        op_reply_plain(ctx, KV_REPLY_OK);
-    else
-        op_reply_number(ctx, added);
+    return true;
 }
 
-void op_remove_elements(struct kv *kv, const struct op_context *ctx)
+void elements_remove(struct kv *kv, const struct op_context *ctx)
 {
     struct kv_argument name;
     struct opened opened;
@@ -212,7 +62,7 @@ void op_remove_elements(struct kv *kv, const struct op_context *ctx)
 
 /* -- Reading ----------------------------------------------------------------------------------- */
 
-void op_count_elements(const struct kv *kv, const struct op_context *ctx)
+void elements_count(const struct kv *kv, const struct op_context *ctx)
 {
     struct opened opened;
 
@@ -220,8 +70,7 @@ void op_count_elements(const struct kv *kv, const struct op_context *ctx)
     op_reply_number(ctx, collection_count(&opened.elements));
 }
 
-/* Tells something about each element that the call names; `found` is NULL if there is none. */
-static void tell_each(const struct kv *kv, const struct op_context *ctx,
+void elements_reply_each(const struct kv *kv, const struct op_context *ctx,
                       void (*tell)(const struct op_context *ctx, const struct element *found))
 {
     struct kv_argument name;
@@ -235,10 +84,9 @@ static void tell_each(const struct kv *kv, const struct op_context *ctx,
         tell(ctx, collection_get(&opened.elements, &name, &found) ? &found : NULL);
 }
 
-/* Of a member of a sorted set, the score. */
-static void tell_value(const struct op_context *ctx, const struct element *found)
+void element_reply_value(const struct op_context *ctx, const struct element *found)
 {
-    if (found != NULL && op_value_type(ctx->op) == KV_TYPE_ZSET)
+    if (found != NULL && op_value_type(ctx) == KV_TYPE_ZSET)
         op_reply_score(ctx, found->score, KV_FORM_DOUBLE);
     else if (found != NULL)
         op_reply_bytes(ctx, found->value.bytes, found->value.size);
@@ -246,46 +94,25 @@ static void tell_value(const struct op_context *ctx, const struct element *found
         op_reply_plain(ctx, KV_REPLY_NULL);
 }
 
-static void tell_length(const struct op_context *ctx, const struct element *found)
-{
-    op_reply_number(ctx, found != NULL ? found->value.size : 0);
-}
-
-static void tell_presence(const struct op_context *ctx, const struct element *found)
+void element_reply_presence(const struct op_context *ctx, const struct element *found)
 {
     op_reply_number(ctx, found != NULL);
 }
 
-void op_get_value(const struct kv *kv, const struct op_context *ctx)
+void elements_get(const struct kv *kv, const struct op_context *ctx)
 {
-    tell_each(kv, ctx, tell_value);
+    elements_reply_each(kv, ctx, element_reply_value);
 }
 
-void op_get_values(const struct kv *kv, const struct op_context *ctx)
+void elements_get_many(const struct kv *kv, const struct op_context *ctx)
 {
     op_reply_array(ctx, ctx->op->count - 1);
-    tell_each(kv, ctx, tell_value);
+    elements_reply_each(kv, ctx, element_reply_value);
 }
 
-void op_value_length(const struct kv *kv, const struct op_context *ctx)
+void elements_has(const struct kv *kv, const struct op_context *ctx)
 {
-    tell_each(kv, ctx, tell_length);
-}
-
-void op_has_element(const struct kv *kv, const struct op_context *ctx)
-{
-    tell_each(kv, ctx, tell_presence);
-}
-
-void op_has_elements(const struct kv *kv, const struct op_context *ctx)
-{
-    op_reply_array(ctx, ctx->op->count - 1);
-    tell_each(kv, ctx, tell_presence);
-}
-
-static void tell_name(const struct op_context *ctx, const struct element *element)
-{
-    op_reply_bytes(ctx, element->name.bytes, element->name.size);
+    elements_reply_each(kv, ctx, element_reply_presence);
 }
 
 void op_reply_set(const struct op_context *ctx, uint32_t count)
@@ -302,34 +129,7 @@ void op_reply_members(const struct op_context *ctx, const struct collection *set
     op_reply_set(ctx, count);
     collection_walk(&walk, set, 0, count, false);
     while (collection_next(&walk, &member))
-        tell_name(ctx, &member);
-}
-
-void op_all_members(const struct kv *kv, const struct op_context *ctx)
-{
-    struct opened set;
-
-    op_open(kv, ctx, &set);
-    op_reply_members(ctx, &set.elements);
-}
-
-void op_all_fields(const struct kv *kv, const struct op_context *ctx)
-{
-    const bool has_both = !op_has(ctx, KV_ONLY_NAMES | KV_ONLY_VALUES);
-    struct element field;
-    struct opened hash;
-    struct walk walk;
-
-    op_open(kv, ctx, &hash);
-    const uint32_t count = collection_count(&hash.elements);
-    op_reply(ctx, &(struct kv_reply){ has_both ? KV_REPLY_MAP : KV_REPLY_ARRAY, .number = count });
-    collection_walk(&walk, &hash.elements, 0, count, false);
-    while (collection_next(&walk, &field)) {
-        if (!op_has(ctx, KV_ONLY_VALUES))
-            tell_name(ctx, &field);
-        if (!op_has(ctx, KV_ONLY_NAMES))
-            tell_value(ctx, &field);
-    }
+        element_reply_name(ctx, &member);
 }
 
 /* -- By chance --------------------------------------------------------------------------------- */
@@ -357,17 +157,15 @@ static uint32_t shuffled(uint32_t i, uint32_t count, uint64_t random)
     return i;
 }
 
-static uint32_t any_below(uint32_t count, uint64_t *random)
+uint32_t elements_random_rank(uint32_t count, uint64_t *random)
 {
     *random = op_mix(*random + UINT64_C(0x9e3779b97f4a7c15));
     return (uint32_t)((*random >> 32) * count >> 32);
 }
 
-/* The call's numbers are a random one and how many elements are wanted: one and the same may come
- * several times if it is negative. */
-void op_random_elements(const struct kv *kv, const struct op_context *ctx)
+void elements_random(const struct kv *kv, const struct op_context *ctx)
 {
-    const bool with_values = op_has(ctx, KV_WITH_VALUES), has_count = op_has(ctx, KV_TO_GIVEN);
+    const bool with_values = op_has(ctx, KV_WITH_VALUES), has_count = op_has(ctx, KV_WITH_COUNT);
     const int64_t wanted = op_count_given(ctx->op);
     uint64_t random = op_mix((uint64_t)ctx->op->numbers[0]);
     struct element element;
@@ -383,47 +181,18 @@ void op_random_elements(const struct kv *kv, const struct op_context *ctx)
         op_reply_plain(ctx, KV_REPLY_NULL);
     for (int64_t i = 0; i < told; i++) {
         uint32_t place =
-            wanted < 0 ? any_below(count, &random) : shuffled((uint32_t)i, count, random);
+            wanted < 0 ? elements_random_rank(count, &random) : shuffled((uint32_t)i, count, random);
         collection_at(&opened.elements, place, &element);
         if (with_values)
             op_reply(ctx, &(struct kv_reply){ KV_REPLY_PAIR, .number = 2 });
-        tell_name(ctx, &element);
+        element_reply_name(ctx, &element);
         if (with_values)
-            tell_value(ctx, &element);
+            element_reply_value(ctx, &element);
     }
-}
-
-void op_pop_members(struct kv *kv, const struct op_context *ctx)
-{
-    const bool has_count = op_has(ctx, KV_TO_GIVEN);
-    const int64_t wanted = op_count_given(ctx->op);
-    uint64_t random = (uint64_t)ctx->op->numbers[0];
-    struct element member;
-    struct opened set;
-
-    op_open(kv, ctx, &set);
-    uint32_t count = collection_count(&set.elements);
-    const uint32_t least = wanted < count ? count - (uint32_t)wanted : 0;
-    if (!work_take(kv, ctx, (uint64_t)(count - least) * WORK_CHANGE))
-        return;
-    if (has_count)
-        op_reply_set(ctx, count - least);
-    else if (count == 0)
-        op_reply_plain(ctx, KV_REPLY_NULL);
-    for (; count > least; count--) {
-        uint32_t place = any_below(count, &random);
-        op_begin_change(kv, &set);
-        collection_at(&set.elements, place, &member);
-        tell_name(ctx, &member);
-        collection_cut(&set.elements, place, 1);
-    }
-    op_end_change(kv, &set);
 }
 
 /* -- Scans ------------------------------------------------------------------------------------- */
 
-/* An array starts with its length. So the elements are visited twice: the first time, one bit for
- * each records whether it matches. */
 struct scan {
     const struct op_context *ctx;
     struct glob glob;
@@ -454,10 +223,10 @@ static void tell_match(void *context, const struct element *element)
 
     if ((scan->matches[i / 64] >> i % 64 & 1) == 0 || scan->told == scan->matched)
         return;
-    tell_name(scan->ctx, element);
-    if (op_value_type(scan->ctx->op) == KV_TYPE_HASH)
-        tell_value(scan->ctx, element);
-    else if (op_value_type(scan->ctx->op) == KV_TYPE_ZSET)
+    element_reply_name(scan->ctx, element);
+    if (op_value_type(scan->ctx) == KV_TYPE_HASH)
+        element_reply_value(scan->ctx, element);
+    else if (op_value_type(scan->ctx) == KV_TYPE_ZSET)
         op_reply_score(scan->ctx, element->score, KV_FORM_PLAIN);
     scan->told++;
 }
@@ -485,10 +254,10 @@ static uint32_t find_matches(struct scan *scan, const struct collection *collect
     return cursor;
 }
 
-void op_scan_elements(const struct kv *kv, const struct op_context *ctx)
+void elements_scan(const struct kv *kv, const struct op_context *ctx)
 {
     const uint32_t from = (uint32_t)ctx->op->numbers[0];
-    const uint32_t pieces = op_value_type(ctx->op) == KV_TYPE_SET ? 1 : 2;
+    const uint32_t pieces = op_value_type(ctx) == KV_TYPE_SET ? 1 : 2;
     struct scan scan = { .ctx = ctx };
     struct kv_argument pattern = { 0 };
     struct opened opened;

@@ -8,10 +8,11 @@
  * of them is left out. Which one is all that is needed to find the sequence from the end backwards,
  * so one bit is kept for each pair (i, j), and only one row of lengths. If both choices are equally
  * good, the result is the same as Redis's. */
+#include "kv/types/lcs.h"
+
 #include <string.h>
 
-#include "kv/op/context.h"
-#include "kv/op/work.h"
+#include "kv/op/cost.h"
 
 /* The maximum number of pairs (i, j): as many as Redis allows with a limit of 1 MiB. Comparing them
  * takes far less than 1 ms. It follows that the shorter value has less than 512 bytes. */
@@ -137,7 +138,7 @@ static void tell_matches(const struct op_context *ctx, const struct common *comm
     op_reply_number(ctx, common->length);
 }
 
-void op_common(const struct kv *kv, const struct op_context *ctx)
+static void lcs(const struct kv *kv, const struct op_context *ctx)
 {
     struct kv_argument keys[2];
     struct found a, b;
@@ -164,3 +165,16 @@ void op_common(const struct kv *kv, const struct op_context *ctx)
     else
         tell_matches(ctx, &common);
 }
+
+/* The reply has up to SHORTER_MAX matches, with 8 elements each. */
+static void lcs_cost(const struct estimate *estimate)
+{
+    estimate->cost->work = CELLS_MAX * WORK_BYTE;
+    cost_replies(estimate, SHORTER_MAX * 8 * OP_REPLY_BYTES);
+}
+
+/* LCS key key; MINMATCHLEN, enum kv_common -> the longest common subsequence, its length, or its
+ * matches. */
+OP_DEFINE(LCS, LEVEL(3), ACL(OP_READS), .name = "lcs", .types = OP_TYPE_STRING,
+          .arguments = { .keys = 2 }, .numbers = { OP_NATURAL, OP_ONE_OF_4 }, .read = lcs,
+          .cost = lcs_cost);

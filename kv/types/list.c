@@ -1,21 +1,8 @@
-/* Calls on lists. KV_AT_RIGHT means the end of a list; without it, a call is about its start. */
-#include "kv/base/bytes.h"
+/* Lists. */
+#include "kv/types/list.h"
+
 #include "kv/collection/builder.h"
-#include "kv/op/context.h"
-#include "kv/op/work.h"
-
-struct range op_index_range(const struct kv_op *op, uint32_t count)
-{
-    int64_t from = op->numbers[0], to = op->numbers[1];
-
-    from = from < 0 ? from + count : from;
-    to = to < 0 ? to + count : to;
-    from = from < 0 ? 0 : from;
-    to = to >= count ? (int64_t)count - 1 : to;
-    if (from > to)
-        return (struct range){ 0, 0 };
-    return (struct range){ (uint64_t)from, (uint64_t)(to - from) + 1 };
-}
+#include "kv/types/elements.h"
 
 /* The place that the call's first number means. Returns false if the list has no such place. */
 static bool find_place(const struct op_context *ctx, uint32_t count, uint32_t *place)
@@ -50,7 +37,7 @@ static void cut(struct kv *kv, struct opened *list, uint32_t from, uint32_t coun
 
 /* -- At the ends ------------------------------------------------------------------------------- */
 
-void op_push(struct kv *kv, const struct op_context *ctx)
+static void lpush(struct kv *kv, const struct op_context *ctx)
 {
     struct kv_argument element;
     struct opened list;
@@ -62,20 +49,39 @@ void op_push(struct kv *kv, const struct op_context *ctx)
     if (!op_expires_new(kv, ctx, &list))
         return;
     uint32_t count = collection_count(&list.elements);
-    const bool is_wanted = count > 0 || !op_has(ctx, KV_IF_PRESENT);
+    const bool is_wanted = count > 0 || !op_has(ctx, LPUSH_XX);
     (void)kv_op_next(ctx->op, &at, &element); /* the key */
     while (is_wanted && kv_op_next(ctx->op, &at, &element)) {
-        insert(kv, &list, op_has(ctx, KV_AT_RIGHT) ? count : 0, &element);
+        insert(kv, &list, op_has(ctx, LIST_RIGHT) ? count : 0, &element);
         count++;
     }
     op_end_change(kv, &list);
     op_reply_number(ctx, count);
 }
 
+static void lpush_notify(const struct kv *kv, const struct kv_op *op, const struct kv_argument *key,
+                         uint64_t version)
+{
+    notify_key(kv, KV_EVENT_LIST, (op->options & LIST_RIGHT) != 0 ? "rpush" : "lpush", key,
+               version);
+}
+
+static uint32_t lpush_count(const struct kv_op *op)
+{
+    return (op->options & LPUSH_XX) != 0 ? 0 : op->count - 1;
+}
+
+/* LPUSH key element…; expiry if the key is new -> the new length of the list. */
+OP_DEFINE(LPUSH, LEVEL(4), ACL(OP_WRITES), .name = "lpush", .types = OP_TYPE_LIST,
+          .flags = OP_DENYOOM, .arguments = { .keys = 1, .repeat = 1 }, .numbers = { OP_TIME },
+          .options = LIST_RIGHT | LPUSH_XX | KV_AT_TIME, .rivals = { KV_AT_TIME }, .apply = lpush,
+          .cost = cost_put, .notify = lpush_notify,
+          .wakes = { .on = OP_ON_LIST, .count = lpush_count });
+
 /* Tells `wanted` elements from one end on, and removes them. */
 static void pop(struct kv *kv, const struct op_context *ctx, struct opened *list, int64_t wanted)
 {
-    const bool is_right = op_has(ctx, KV_AT_RIGHT);
+    const bool is_right = op_has(ctx, LIST_RIGHT);
     const uint32_t count = collection_count(&list->elements);
     const uint32_t popped = wanted < count ? (uint32_t)wanted : count;
     const uint32_t from = is_right ? count - popped : 0;
@@ -89,7 +95,7 @@ static void pop(struct kv *kv, const struct op_context *ctx, struct opened *list
     op_end_change(kv, list);
 }
 
-void op_pop(struct kv *kv, const struct op_context *ctx)
+static void lpop(struct kv *kv, const struct op_context *ctx)
 {
     const int64_t wanted = op_count_given(ctx->op);
     struct opened list;
@@ -97,14 +103,32 @@ void op_pop(struct kv *kv, const struct op_context *ctx)
     op_open(kv, ctx, &list);
     const uint32_t count = collection_count(&list.elements);
     if (count == 0)
-        op_reply_plain(ctx, op_has(ctx, KV_TO_GIVEN) ? KV_REPLY_NULL_ARRAY : KV_REPLY_NULL);
-    else if (op_has(ctx, KV_TO_GIVEN))
+        op_reply_plain(ctx, op_has(ctx, KV_WITH_COUNT) ? KV_REPLY_NULL_ARRAY : KV_REPLY_NULL);
+    else if (op_has(ctx, KV_WITH_COUNT))
         op_reply_array(ctx, wanted < count ? (uint32_t)wanted : count);
     pop(kv, ctx, &list, wanted);
 }
 
+static void lpop_cost(const struct estimate *estimate)
+{
+    (void)cost_pops(estimate, (estimate->op->options & LIST_RIGHT) != 0 ? COST_LAST : COST_FIRST);
+}
+
+static void lpop_notify(const struct kv *kv, const struct kv_op *op, const struct kv_argument *key,
+                        uint64_t version)
+{
+    notify_key(kv, KV_EVENT_LIST, (op->options & LIST_RIGHT) != 0 ? "rpop" : "lpop", key, version);
+}
+
+/* LPOP key; 0, COUNT -> array of the popped elements, or a null array. Without COUNT: an element or
+ * null. */
+OP_DEFINE(LPOP, LEVEL(4), ACL(OP_UPDATES), .name = "lpop", .types = OP_TYPE_LIST,
+          .arguments = { .keys = 1 }, .numbers = { OP_UNUSED, OP_NATURAL },
+          .options = LIST_RIGHT | KV_WITH_COUNT, .apply = lpop, .cost = lpop_cost,
+          .notify = lpop_notify);
+
 /* From the first of the lists that has elements. */
-void op_pop_any(struct kv *kv, const struct op_context *ctx)
+static void lmpop(struct kv *kv, const struct op_context *ctx)
 {
     const int64_t wanted = op_count_given(ctx->op);
     struct kv_argument key;
@@ -118,7 +142,7 @@ void op_pop_any(struct kv *kv, const struct op_context *ctx)
             continue;
         op_reply_array(ctx, 2);
         tell(ctx, &key);
-        if (op_has(ctx, KV_TO_GIVEN))
+        if (op_has(ctx, KV_WITH_COUNT))
             op_reply_array(ctx, wanted < count ? (uint32_t)wanted : count);
         pop(kv, ctx, &list, wanted);
         return;
@@ -126,9 +150,30 @@ void op_pop_any(struct kv *kv, const struct op_context *ctx)
     op_reply_plain(ctx, KV_REPLY_NULL_ARRAY);
 }
 
+static void lmpop_cost(const struct estimate *estimate)
+{
+    cost_pops_any(estimate, lpop_cost);
+}
+
+/* Popped elements return to the end of the list that they came from. */
+static struct kv_op lmpop_put_back(const struct kv_op *op)
+{
+    return (struct kv_op){ .opcode = KV_OP_LPUSH,
+                           .options = op->options & LIST_RIGHT,
+                           .database = op->database };
+}
+
+/* LMPOP, BLPOP and BRPOP: key…; 0, COUNT -> array: the first key that has elements, and an array of
+ * the popped ones, or without COUNT the one. A null array if all lists are empty. */
+OP_DEFINE(LMPOP, LEVEL(4), ACL(OP_UPDATES), .name = "lmpop", .types = OP_TYPE_LIST,
+          .flags = OP_TAKES_FIRST_FOUND, .arguments = { .repeat = 1, .repeats_key = true },
+          .numbers = { OP_UNUSED, OP_NATURAL }, .options = LIST_RIGHT | KV_WITH_COUNT,
+          .apply = lmpop, .cost = lmpop_cost, .notify = lpop_notify,
+          .blocks = { .on = OP_ON_LIST, .put_back = lmpop_put_back });
+
 /* The element is copied, since other bytes move when it is removed. A list that gives it to itself
  * does not become empty in between. */
-void op_move_element(struct kv *kv, const struct op_context *ctx)
+static void lmove(struct kv *kv, const struct op_context *ctx)
 {
     struct kv_argument keys[2];
     struct element element;
@@ -141,7 +186,7 @@ void op_move_element(struct kv *kv, const struct op_context *ctx)
         op_reply_plain(ctx, KV_REPLY_NULL);
         return;
     }
-    const uint32_t from = op_has(ctx, KV_AT_RIGHT) ? count - 1 : 0;
+    const uint32_t from = op_has(ctx, LIST_RIGHT) ? count - 1 : 0;
     collection_at(&list.elements, from, &element);
     const uint32_t size = element.name.size;
     if (!work_take(kv, ctx, (uint64_t)size * WORK_BYTE))
@@ -157,14 +202,62 @@ void op_move_element(struct kv *kv, const struct op_context *ctx)
         count = collection_count(&list.elements);
     }
     const struct kv_argument moved = { bytes, size };
-    insert(kv, &list, op_has(ctx, KV_TO_RIGHT) ? count : 0, &moved);
+    insert(kv, &list, op_has(ctx, LMOVE_TO_RIGHT) ? count : 0, &moved);
     op_end_change(kv, &list);
     op_scratch_release(kv, bytes, size + 1);
 }
 
+/* The size of the element of a list at this place; negative: from the end. */
+static uint64_t size_of_one(const struct estimate *estimate, int64_t place)
+{
+    struct opened list;
+
+    if (cost_longest_element(estimate) <= COST_SMALL_REPLY)
+        return cost_longest_element(estimate);
+    cost_open(estimate, &estimate->key, &list);
+    const struct measured now = cost_measure_opened(&list);
+    const uint64_t at = (uint64_t)place + (place < 0 ? now.count : 0);
+    if (!cost_ranks_stay(estimate))
+        return cost_bytes_of_any(estimate, &now, 1);
+    return at < now.count ? cost_bytes_at(&list, (struct range){ at, 1 }) : 0;
+}
+
+static void lmove_cost(const struct estimate *estimate)
+{
+    const uint64_t size = size_of_one(estimate, (estimate->op->options & LIST_RIGHT) != 0 ? -1 : 0);
+
+    cost_move_member(estimate);
+    estimate->cost->work = size * WORK_BYTE;
+    estimate->cost->grown += size;
+    estimate->cost->added += COST_PAGES_FACTOR * size;
+    cost_adds_element(estimate, size);
+    cost_replies(estimate, size);
+}
+
+/* A list that is both source and destination is written once, and reports the push before the pop. */
+static void lmove_notify(const struct kv *kv, const struct kv_op *op, const struct kv_argument *key,
+                         uint64_t version)
+{
+    struct kv_argument keys[2];
+
+    op_arguments(&(struct op_context){ .op = op }, keys, 2);
+    if (op_is_same(key, &keys[1]))
+        notify_key(kv, KV_EVENT_LIST, (op->options & LMOVE_TO_RIGHT) != 0 ? "rpush" : "lpush", key,
+                   version);
+    if (op_is_same(key, &keys[0]))
+        lpop_notify(kv, op, key, version);
+}
+
+/* LMOVE source destination -> the moved element or null. */
+OP_DEFINE(LMOVE, LEVEL(4), ACL(OP_UPDATES, OP_WRITES), .name = "lmove", .types = OP_TYPE_LIST,
+          .flags = OP_DENYOOM | OP_COPIES | OP_NEEDS_SOURCE, .arguments = { .keys = 2 },
+          .options = LIST_RIGHT | LMOVE_TO_RIGHT, .apply = lmove, .cost = lmove_cost,
+          .notify = lmove_notify, .blocks = { .on = OP_ON_LIST },
+          .wakes = { .on = OP_ON_LIST, .key = 1 });
+
 /* -- By place ---------------------------------------------------------------------------------- */
 
-void op_set_element(struct kv *kv, const struct op_context *ctx)
+static void lset(struct kv *kv, const struct op_context *ctx)
 {
     struct kv_argument arguments[2]; /* key, element */
     struct opened list;
@@ -186,7 +279,12 @@ void op_set_element(struct kv *kv, const struct op_context *ctx)
     op_reply_plain(ctx, KV_REPLY_OK);
 }
 
-void op_trim(struct kv *kv, const struct op_context *ctx)
+/* LSET key element; index (negative: from the tail) -> OK. */
+OP_DEFINE(LSET, LEVEL(4), ACL(OP_WRITES), .name = "lset", .types = OP_TYPE_LIST,
+          .flags = OP_DENYOOM, .arguments = { .keys = 1, .values = 1 }, .numbers = { OP_INTEGER },
+          .apply = lset, .cost = cost_put, .event = { KV_EVENT_LIST, "lset" });
+
+static void ltrim(struct kv *kv, const struct op_context *ctx)
 {
     struct opened list;
 
@@ -200,7 +298,12 @@ void op_trim(struct kv *kv, const struct op_context *ctx)
     op_reply_plain(ctx, KV_REPLY_OK);
 }
 
-void op_get_element(const struct kv *kv, const struct op_context *ctx)
+/* LTRIM key; start, stop -> OK. */
+OP_DEFINE(LTRIM, LEVEL(4), ACL(OP_WRITES), .name = "ltrim", .types = OP_TYPE_LIST,
+          .arguments = { .keys = 1 }, .numbers = { OP_INTEGER, OP_INTEGER }, .apply = ltrim,
+          .cost = cost_remove, .event = { KV_EVENT_LIST, "ltrim" });
+
+static void lindex(const struct kv *kv, const struct op_context *ctx)
 {
     struct element element;
     struct opened list;
@@ -215,7 +318,17 @@ void op_get_element(const struct kv *kv, const struct op_context *ctx)
     tell(ctx, &element.name);
 }
 
-void op_get_elements(const struct kv *kv, const struct op_context *ctx)
+static void lindex_cost(const struct estimate *estimate)
+{
+    cost_replies(estimate, size_of_one(estimate, estimate->op->numbers[0]));
+}
+
+/* LINDEX key; index (negative: from the tail) -> the element or null. */
+OP_DEFINE(LINDEX, LEVEL(4), ACL(OP_READS), .name = "lindex", .types = OP_TYPE_LIST,
+          .arguments = { .keys = 1 }, .numbers = { OP_INTEGER }, .read = lindex,
+          .cost = lindex_cost);
+
+static void lrange(const struct kv *kv, const struct op_context *ctx)
 {
     struct element element;
     struct opened list;
@@ -228,6 +341,27 @@ void op_get_elements(const struct kv *kv, const struct op_context *ctx)
     while (collection_next(&walk, &element))
         tell(ctx, &element.name);
 }
+
+static void lrange_cost(const struct estimate *estimate)
+{
+    struct opened list;
+
+    cost_open(estimate, &estimate->key, &list);
+    const struct measured now = cost_measure_opened(&list);
+    const uint64_t count = now.count + estimate->in_flight.grown / COLLECTION_ELEMENT_BYTES;
+    if (cost_ranks_stay(estimate))
+        cost_replies(estimate,
+                     cost_reply_at(&list, op_index_range(estimate->op, (uint32_t)now.count)));
+    else
+        cost_replies(estimate,
+                     cost_reply_of_any(estimate, &now, cost_range_max(estimate->op, count)));
+}
+
+/* LRANGE key; start, stop -> array of elements. */
+OP_DEFINE(LRANGE, LEVEL(4), ACL(OP_READS), .name = "lrange", .types = OP_TYPE_LIST,
+          .flags = OP_LARGE_REPLY, .arguments = { .keys = 1 },
+          .numbers = { OP_INTEGER, OP_INTEGER }, .read = lrange, .cost = lrange_cost,
+          .quick_reply_bound = cost_quick_reply_of_all);
 
 /* -- By value ---------------------------------------------------------------------------------- */
 
@@ -365,12 +499,12 @@ static bool search(const struct kv *kv, const struct op_context *ctx, const stru
 
 /* Most searches end early, and those of a pipeline are to share entries. So a change is guessed to be as
  * little work as is safe if each goes to the end. Not so for nodes below level 5, which it would stall. */
-uint64_t cost_search(const struct estimate *estimate)
+static uint64_t cost_search(const struct estimate *estimate)
 {
     const struct kv_op *op = estimate->op;
     struct opened list;
 
-    op_open_key(estimate->kv, &(struct op_context){ .op = op }, &estimate->key, &list);
+    cost_open(estimate, &estimate->key, &list);
     const uint64_t all = collection_count(&list.elements) + estimate->in_flight.grown;
     const uint64_t count = search_max(op) < all ? search_max(op) : all;
     const uint64_t some = work_times(count, collection_longest(&list.elements) + ELEMENT_LENGTH);
@@ -386,7 +520,7 @@ uint64_t cost_search(const struct estimate *estimate)
     return count;
 }
 
-void op_insert_element(struct kv *kv, const struct op_context *ctx)
+static void linsert(struct kv *kv, const struct op_context *ctx)
 {
     struct kv_argument arguments[3]; /* key, element to look for, new element */
     struct opened list;
@@ -403,10 +537,22 @@ void op_insert_element(struct kv *kv, const struct op_context *ctx)
         op_reply_number(ctx, count == 0 ? 0 : -1);
         return;
     }
-    insert(kv, &list, op_has(ctx, KV_AT_RIGHT) ? found.to : found.from, &arguments[2]);
+    insert(kv, &list, op_has(ctx, LINSERT_AFTER) ? found.to : found.from, &arguments[2]);
     op_end_change(kv, &list);
     op_reply_number(ctx, (int64_t)count + 1);
 }
+
+static void linsert_cost(const struct estimate *estimate)
+{
+    (void)cost_search(estimate);
+    cost_put(estimate);
+}
+
+/* LINSERT key pivot element -> the new length of the list; 0 if the key is missing, -1 if the pivot
+ * is. */
+OP_DEFINE(LINSERT, LEVEL(4), ACL(OP_WRITES), .name = "linsert", .types = OP_TYPE_LIST,
+          .flags = OP_DENYOOM, .arguments = { .keys = 1, .values = 2 }, .options = LINSERT_AFTER,
+          .apply = linsert, .cost = linsert_cost, .event = { KV_EVENT_LIST, "linsert" });
 
 /* How many of the next elements are equal to `wanted`. */
 static uint32_t count_next(struct walk *walk, const struct kv_argument *wanted)
@@ -461,7 +607,7 @@ static void build_without(struct kv *kv, struct opened *list, const struct match
 }
 
 /* The number says how many: 0: all; negative: from the end on. */
-void op_remove_equal(struct kv *kv, const struct op_context *ctx)
+static void lrem(struct kv *kv, const struct op_context *ctx)
 {
     struct opened list;
 
@@ -479,9 +625,21 @@ void op_remove_equal(struct kv *kv, const struct op_context *ctx)
     op_reply_number(ctx, found.count);
 }
 
+static void lrem_cost(const struct estimate *estimate)
+{
+    (void)cost_search(estimate);
+    cost_remove(estimate);
+}
+
+/* LREM key element; how many to remove (0: all; negative: from the tail) -> how many were
+ * removed. */
+OP_DEFINE(LREM, LEVEL(4), ACL(OP_WRITES), .name = "lrem", .types = OP_TYPE_LIST,
+          .arguments = { .keys = 1, .values = 1 }, .numbers = { OP_NEGATABLE }, .apply = lrem,
+          .cost = lrem_cost, .event = { KV_EVENT_LIST, "lrem" });
+
 /* The call's numbers are the first match that is wanted, from the end on if it is negative, and how
  * many are, 0: all. An array starts with its length, so the matches are counted first. */
-void op_find_element(const struct kv *kv, const struct op_context *ctx)
+static void lpos(const struct kv *kv, const struct op_context *ctx)
 {
     const uint64_t skipped = magnitude(ctx->op) - 1;
     struct opened list;
@@ -494,7 +652,7 @@ void op_find_element(const struct kv *kv, const struct op_context *ctx)
     const uint32_t told = found.count > skipped ? found.count - (uint32_t)skipped : 0;
     if (!reply_fits(kv->store, ctx, (uint64_t)told * REPLY_ELEMENT_BYTES))
         return;
-    if (op_has(ctx, KV_TO_GIVEN))
+    if (op_has(ctx, KV_WITH_COUNT))
         op_reply_array(ctx, told);
     else if (told == 0)
         op_reply_plain(ctx, KV_REPLY_NULL);
@@ -506,3 +664,33 @@ void op_find_element(const struct kv *kv, const struct op_context *ctx)
             op_reply_number(ctx, place);
     }
 }
+
+static void lpos_cost(const struct estimate *estimate)
+{
+    const uint64_t count = cost_search(estimate);
+    const uint64_t wanted = (uint64_t)op_count_given(estimate->op);
+
+    cost_replies(estimate, (wanted == 0 ? count : smaller(wanted, count)) * OP_REPLY_BYTES);
+}
+
+/* Whether a match is wanted, and the third argument, if there is one, is a number. */
+static bool lpos_is_valid(const struct kv_op *op)
+{
+    struct kv_argument argument = { 0 };
+    size_t offset = 0;
+
+    while (kv_op_next(op, &offset, &argument))
+        ;
+    return op->numbers[0] != 0 && (op->count < 3 || argument.size == 8);
+}
+
+/* LPOS key element [MAXLEN, 8 bytes]; RANK, COUNT (0: all) -> array of indexes. Without COUNT: an
+ * index or null. */
+OP_DEFINE(LPOS, LEVEL(4), ACL(OP_READS), .name = "lpos", .types = OP_TYPE_LIST,
+          .arguments = { .keys = 1, .values = 1, .optional = 1 },
+          .numbers = { OP_NEGATABLE, OP_NATURAL }, .options = KV_WITH_COUNT,
+          .is_valid = lpos_is_valid, .read = lpos, .cost = lpos_cost);
+
+/* LLEN key -> the length of the list. */
+OP_DEFINE(LLEN, LEVEL(4), ACL(OP_METADATA), .name = "llen", .types = OP_TYPE_LIST,
+          .arguments = { .keys = 1 }, .read = elements_count, .cost = cost_small);

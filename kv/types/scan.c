@@ -8,11 +8,12 @@
  *
  * An array starts with its length. So the keys are walked twice: to count those that match, and to
  * tell them. */
+#include "kv/types/scan.h"
+
 #include <assert.h>
 
 #include "kv/base/glob.h"
-#include "kv/op/context.h"
-#include "kv/op/work.h"
+#include "kv/op/cost.h"
 
 #define STEP_SLOTS 512 /* are passed in one step */
 #define POINT_BITS 38
@@ -172,16 +173,9 @@ static void start(struct search *search, const struct kv *kv, const struct op_co
     search->glob = (struct glob){ pattern.bytes, pattern.size, steps };
 }
 
-void op_reply_cursor(const struct op_context *ctx, uint64_t cursor)
-{
-    uint8_t text[OP_NUMBER_SIZE];
-    uint32_t from = op_print_number(text, (int64_t)cursor);
-    op_reply_bytes(ctx, text + from, OP_NUMBER_SIZE - from);
-}
-
 /* If the pattern runs out of steps in a bucket, the scan stops before it, and the next call begins
  * there with new steps. */
-void op_scan(const struct kv *kv, const struct op_context *ctx)
+static void scan(const struct kv *kv, const struct op_context *ctx)
 {
     int64_t wanted = ctx->op->numbers[1] < SCAN_KEYS_MAX ? ctx->op->numbers[1] : SCAN_KEYS_MAX;
     struct key_walk from = walk_from(kv, (uint64_t)ctx->op->numbers[0]);
@@ -190,7 +184,7 @@ void op_scan(const struct kv *kv, const struct op_context *ctx)
     start(&search, kv, ctx, SCAN_STEPS_MAX);
     (void)skip_empty(&from);
     struct key_walk to = from;
-    if (op_has(ctx, KV_NO_STRINGS))
+    if (op_has(ctx, SCAN_NO_TYPE))
         to.slot = KV_SLOTS;
     for (int buckets = 0; buckets < SCAN_BUCKETS_MAX && skip_empty(&to); buckets++) {
         const struct key_walk before = to;
@@ -215,8 +209,30 @@ void op_scan(const struct kv *kv, const struct op_context *ctx)
     tell_matches(&search, from);
 }
 
+/* Computed from the current number of keys. Each key is read, and may be part of the answer. */
+static void searches(const struct estimate *estimate, uint64_t keys_max, uint64_t bytes_max)
+{
+    uint64_t keys = smaller(estimate->kv->keys, keys_max);
+    uint64_t bytes = smaller(keys * estimate->kv->store->key_size_max, bytes_max);
+
+    estimate->cost->work = keys * WORK_LOOK;
+    estimate->cost->told += keys * OP_REPLY_BYTES + bytes;
+    cost_replies(estimate, OP_REPLY_BYTES); /* the cursor */
+}
+
+/* A scan ends after the bucket in which it has found enough. */
+static void scan_cost(const struct estimate *estimate)
+{
+    uint64_t keys = smaller((uint64_t)estimate->op->numbers[1], SCAN_KEYS_MAX);
+    searches(estimate, keys + SCAN_BUCKET_KEYS_MAX, 2 * SCAN_BYTES_MAX + KV_KEY_SIZE_MAX);
+}
+
+/* SCAN [pattern [ACL pattern…]]; cursor, COUNT -> array: the next cursor, array of keys. A key must
+ * match the first pattern, and one of the others if there are any. */
+OP_DEFINE(SCAN, LEVEL(3), ACL(OP_LISTS_KEYS), .name = "scan", .flags = OP_SEARCHES_KEYSPACE, .arguments = { .optional = OP_MANY }, .numbers = { OP_NATURAL, OP_NATURAL }, .options = SCAN_NO_TYPE|SCAN_ANY_TYPE, .read = scan, .cost = scan_cost);
+
 /* The pattern gets new steps for each bucket, which has about one key. */
-void op_find_keys(const struct kv *kv, const struct op_context *ctx)
+static void keys(const struct kv *kv, const struct op_context *ctx)
 {
     const struct key_walk from = walk_from(kv, 0);
     struct key_walk to = from;
@@ -241,6 +257,14 @@ void op_find_keys(const struct kv *kv, const struct op_context *ctx)
     else if (reply_fits(kv->store, ctx, search.bytes + search.matched * REPLY_ELEMENT_BYTES))
         tell_matches(&search, from);
 }
+
+static void keys_cost(const struct estimate *estimate)
+{
+    searches(estimate, UINT32_MAX, UINT64_MAX);
+}
+
+/* KEYS pattern [ACL pattern…] -> array of all keys that match, as for SCAN. */
+OP_DEFINE(KEYS, LEVEL(3), ACL(OP_LISTS_KEYS), .name = "keys", .flags = OP_SEARCHES_KEYSPACE, .arguments = { .values = 1, .optional = OP_MANY }, .read = keys, .cost = keys_cost);
 
 /* -- RANDOM ------------------------------------------------------------------------------------ */
 
@@ -301,7 +325,7 @@ static uint32_t choose_item(const struct kv *kv, uint64_t random)
     return choice.item;
 }
 
-void op_random(const struct kv *kv, const struct op_context *ctx)
+static void randomkey(const struct kv *kv, const struct op_context *ctx)
 {
     uint64_t random = op_mix((uint64_t)ctx->op->numbers[0]);
     uint32_t item = ITEM_NONE;
@@ -319,3 +343,11 @@ void op_random(const struct kv *kv, const struct op_context *ctx)
     const struct kv_item found = kv_item_at(kv, item);
     op_reply_bytes(ctx, found.key, found.key_size);
 }
+
+static void randomkey_cost(const struct estimate *estimate)
+{
+    cost_replies(estimate, estimate->kv->store->key_size_max);
+}
+
+/* RANDOMKEY; a random number -> a key, or null if the database is empty. */
+OP_DEFINE(RANDOMKEY, LEVEL(3), ACL(OP_READS | OP_ON_ALL_KEYS), .name = "randomkey", .flags = OP_SEARCHES_KEYSPACE, .numbers = { OP_INTEGER }, .read = randomkey, .cost = randomkey_cost);

@@ -1,9 +1,85 @@
-/* Calls about several sets, or sorted sets. */
-#include "kv/collection/set_builder.h"
-#include "kv/op/context.h"
-#include "kv/op/work.h"
+/* Sets. */
+#include "kv/types/set.h"
 
-void op_move_member(struct kv *kv, const struct op_context *ctx)
+#include "kv/types/elements.h"
+#include "kv/types/set_algebra.h"
+
+static void sadd(struct kv *kv, const struct op_context *ctx)
+{
+    int64_t added;
+
+    if (elements_put(kv, ctx, false, &added))
+        op_reply_number(ctx, added);
+}
+
+/* SADD key member… -> how many members are new. */
+OP_DEFINE(SADD, LEVEL(4), ACL(OP_WRITES), .name = "sadd", .types = OP_TYPE_SET, .flags = OP_DENYOOM,
+          .arguments = { .keys = 1, .repeat = 1 }, .apply = sadd, .cost = cost_put,
+          .event = { KV_EVENT_SET, "sadd" });
+
+static void smembers(const struct kv *kv, const struct op_context *ctx)
+{
+    struct opened set;
+
+    op_open(kv, ctx, &set);
+    op_reply_members(ctx, &set.elements);
+}
+
+/* SMEMBERS key -> the whole set. */
+OP_DEFINE(SMEMBERS, LEVEL(4), ACL(OP_READS), .name = "smembers", .types = OP_TYPE_SET,
+          .flags = OP_LARGE_REPLY, .arguments = { .keys = 1 }, .read = smembers, .cost = cost_all,
+          .quick_reply_bound = cost_quick_reply_of_all);
+
+static void spop(struct kv *kv, const struct op_context *ctx)
+{
+    const bool has_count = op_has(ctx, KV_WITH_COUNT);
+    const int64_t wanted = op_count_given(ctx->op);
+    uint64_t random = (uint64_t)ctx->op->numbers[0];
+    struct element member;
+    struct opened set;
+
+    op_open(kv, ctx, &set);
+    uint32_t count = collection_count(&set.elements);
+    const uint32_t least = wanted < count ? count - (uint32_t)wanted : 0;
+    if (!work_take(kv, ctx, (uint64_t)(count - least) * WORK_CHANGE))
+        return;
+    if (has_count)
+        op_reply_set(ctx, count - least);
+    else if (count == 0)
+        op_reply_plain(ctx, KV_REPLY_NULL);
+    for (; count > least; count--) {
+        uint32_t place = elements_random_rank(count, &random);
+        op_begin_change(kv, &set);
+        collection_at(&set.elements, place, &member);
+        element_reply_name(ctx, &member);
+        collection_cut(&set.elements, place, 1);
+    }
+    op_end_change(kv, &set);
+}
+
+static void spop_cost(const struct estimate *estimate)
+{
+    estimate->cost->work = cost_pops(estimate, COST_ANYWHERE) * WORK_CHANGE;
+}
+
+/* SPOP key; a random number, COUNT -> set of the removed members. Without COUNT: a member or
+ * null. */
+OP_DEFINE(SPOP, LEVEL(4), ACL(OP_UPDATES), .name = "spop", .types = OP_TYPE_SET,
+          .arguments = { .keys = 1 }, .numbers = { OP_INTEGER, OP_NATURAL },
+          .options = KV_WITH_COUNT, .apply = spop, .cost = spop_cost,
+          .event = { KV_EVENT_SET, "spop" });
+
+static void smismember(const struct kv *kv, const struct op_context *ctx)
+{
+    op_reply_array(ctx, ctx->op->count - 1);
+    elements_reply_each(kv, ctx, element_reply_presence);
+}
+
+/* SMISMEMBER key member… -> array with 1 for each member that the set has, else 0. */
+OP_DEFINE(SMISMEMBER, LEVEL(4), ACL(OP_READS), .name = "smismember", .types = OP_TYPE_SET,
+          .arguments = { .keys = 1, .repeat = 1 }, .read = smismember, .cost = cost_numbers);
+
+static void smove(struct kv *kv, const struct op_context *ctx)
 {
     struct kv_argument arguments[3]; /* from, to, member */
     struct element member;
@@ -25,229 +101,73 @@ void op_move_member(struct kv *kv, const struct op_context *ctx)
     op_reply_number(ctx, exists);
 }
 
-/* -- Combining --------------------------------------------------------------------------------- */
-
-/* A set or a sorted set that a call combines with others. */
-struct source {
-    struct collection_value value;
-    double weight;
-};
-_Static_assert(sizeof(struct source) <= OP_SOURCE_BYTES, "kv/op/cost.c counts that");
-
-struct sources {
-    struct pages *pages;
-    enum kv_set_combination how;
-    enum kv_aggregate scores;
-    uint32_t count;
-    struct source *list;
-    uint32_t from; /* whose members are visited */
-    struct set_builder members;
-};
-
-/* Opens the sets that the call's arguments from `first` on name: `group` arguments each, the second
- * of which is a weight. */
-static void open_sources(const struct kv *kv, const struct op_context *ctx, uint32_t first,
-                         uint32_t group, struct sources *sources)
+static void smove_notify(const struct kv *kv, const struct kv_op *op, const struct kv_argument *key,
+                         uint64_t version)
 {
-    struct kv_argument argument;
-    struct found found;
-    size_t at = 0;
+    struct kv_argument source;
 
-    *sources = (struct sources){ .pages = kv->items.pages };
-    sources->count = ctx->op->count / group - first;
-    sources->list = (struct source *)memory_alloc(&sources->pages->memory,
-                                                  sources->count * sizeof *sources->list);
-    for (uint32_t i = 0; kv_op_next(ctx->op, &at, &argument); i++) {
-        if (i / group < first)
-            continue;
-        struct source *source = &sources->list[i / group - first];
-        if (i % group == 0) {
-            *source = (struct source){ { KV_TYPE_SET, false, (const uint8_t *)"", 0 }, 1 };
-            if (op_find(kv, &argument, &found))
-                source->value = kv_collection_of(&found.item);
-        } else {
-            source->weight = op_read_score(&argument);
-        }
-    }
+    op_arguments(&(struct op_context){ .op = op }, &source, 1);
+    notify_key(kv, KV_EVENT_SET, op_is_same(key, &source) ? "srem" : "sadd", key, version);
 }
 
-static void close_sources(const struct sources *sources)
+/* SMOVE source destination member -> 1, or 0 if the source does not have the member. */
+OP_DEFINE(SMOVE, LEVEL(4), ACL(OP_UPDATES, OP_WRITES), .name = "smove", .types = OP_TYPE_SET,
+          .flags = OP_DENYOOM | OP_NEEDS_SOURCE, .arguments = { .keys = 2, .values = 1 },
+          .apply = smove, .cost = cost_move_member, .notify = smove_notify);
+
+static void scombine(const struct kv *kv, const struct op_context *ctx)
 {
-    memory_release(&sources->pages->memory, sources->list, sources->count * sizeof *sources->list);
+    op_reply_result(kv, ctx, sets_combine, op_reply_members);
 }
 
-/* Returns `set`. */
-static const struct collection *open_set(const struct sources *sources, uint32_t i,
-                                         struct collection *set)
+/* SINTER, SUNION and SDIFF: key…; enum kv_set_combination -> the resulting set. */
+OP_DEFINE(SCOMBINE, LEVEL(4), ACL(OP_READS), .name = "sinter", .types = OP_TYPE_SET,
+          .flags = OP_LARGE_REPLY, .arguments = { .repeat = 1, .repeats_key = true },
+          .numbers = { OP_ONE_OF_3 }, .read = scombine, .cost = sets_cost);
+
+static void sstore_notify(const struct kv *kv, const struct kv_op *op,
+                          const struct kv_argument *key, uint64_t version)
 {
-    memory_step(&sources->pages->memory);
-    collection_open(set, sources->pages, &sources->list[i].value);
-    return set;
+    static const char *const names[] = { [KV_SETS_INTERSECT] = "sinterstore",
+                                         [KV_SETS_UNITE] = "sunionstore",
+                                         [KV_SETS_SUBTRACT] = "sdiffstore" };
+
+    notify_key(kv, KV_EVENT_SET, names[op->numbers[0]], key, version);
 }
 
-/* The set that has all members of the intersection, with the least others. */
-static uint32_t find_smallest(const struct sources *sources)
-{
-    uint32_t smallest = 0, least = UINT32_MAX;
-    struct collection set;
+/* SINTERSTORE, SUNIONSTORE and SDIFFSTORE: destination key…; enum kv_set_combination -> the number
+ * of members in the result. */
+OP_DEFINE(SSTORE, LEVEL(4), ACL(OP_WRITES, OP_READS), .name = "sinterstore", .types = OP_TYPE_SET,
+          .flags = OP_DENYOOM | OP_COPIES | OP_STORES,
+          .arguments = { .keys = 1, .repeat = 1, .repeats_key = true }, .numbers = { OP_ONE_OF_3 },
+          .apply = sets_store, .cost = sets_cost, .notify = sstore_notify);
 
-    for (uint32_t i = 0; i < sources->count; i++) {
-        const uint32_t count = collection_count(open_set(sources, i, &set));
-        smallest = count < least ? i : smallest;
-        least = count < least ? count : least;
-    }
-    return smallest;
-}
+/* SINTERCARD key…; LIMIT (0: none) -> how many members all the sets have in common. */
+OP_DEFINE(SINTERCARD, LEVEL(4), ACL(OP_READS), .name = "sintercard", .types = OP_TYPE_SET,
+          .arguments = { .repeat = 1, .repeats_key = true }, .numbers = { OP_NATURAL },
+          .read = sets_count_common, .cost = sets_cost);
 
-/* A member of a set has the score 1. */
-static double weighted(const struct source *source, const struct element *member)
-{
-    const bool is_set = source->value.type == KV_TYPE_SET;
-    const double score = source->weight * (is_set ? 1 : member->score);
+/* SREM key member… -> how many members were removed. */
+OP_DEFINE(SREM, LEVEL(4), ACL(OP_WRITES), .name = "srem", .types = OP_TYPE_SET,
+          .arguments = { .keys = 1, .repeat = 1 }, .apply = elements_remove, .cost = cost_remove,
+          .event = { KV_EVENT_SET, "srem" });
 
-    return score == score ? score : 0; /* 0 times infinity */
-}
+/* SCARD key -> the number of members. */
+OP_DEFINE(SCARD, LEVEL(4), ACL(OP_METADATA), .name = "scard", .types = OP_TYPE_SET,
+          .arguments = { .keys = 1 }, .read = elements_count, .cost = cost_small);
 
-/* Whether what one set has belongs to an intersection or a difference: looks it up in the others.
- * Adds their scores. */
-static bool belongs(const struct sources *sources, struct element *member)
-{
-    const bool is_wanted = sources->how == KV_SETS_INTERSECT;
-    struct collection set;
-    struct element found;
+/* SISMEMBER key member -> 1 if the set has the member, else 0. */
+OP_DEFINE(SISMEMBER, LEVEL(4), ACL(OP_METADATA), .name = "sismember", .types = OP_TYPE_SET,
+          .arguments = { .keys = 1, .values = 1 }, .read = elements_has, .cost = cost_small);
 
-    for (uint32_t i = 0; i < sources->count; i++) {
-        if (i == sources->from)
-            continue;
-        if (collection_get(open_set(sources, i, &set), &member->name, &found) != is_wanted)
-            return false;
-        if (is_wanted)
-            member->score =
-                score_join(sources->scores, member->score, weighted(&sources->list[i], &found));
-    }
-    return true;
-}
+/* SRANDMEMBER key; a random number, COUNT (negative: with repetitions) -> array of members. Without
+ * COUNT: a member or null. */
+OP_DEFINE(SRANDMEMBER, LEVEL(4), ACL(OP_READS), .name = "srandmember", .types = OP_TYPE_SET,
+          .flags = OP_LARGE_REPLY, .arguments = { .keys = 1 },
+          .numbers = { OP_INTEGER, OP_NEGATABLE }, .options = KV_WITH_COUNT,
+          .read = elements_random, .cost = cost_some);
 
-static void visit(void *context, const struct element *element)
-{
-    struct sources *sources = (struct sources *)context;
-    struct element member = { .name = element->name };
-
-    member.score = weighted(&sources->list[sources->from], element);
-    if (sources->how == KV_SETS_UNITE || belongs(sources, &member))
-        set_builder_add(&sources->members, &member);
-}
-
-/* What the members of set `i` take in the result, at most. Those of a set get a score if others have
- * one. */
-static void make_room(const struct sources *sources, uint32_t i, enum kv_type type,
-                      struct set_builder_limits *room)
-{
-    struct collection set;
-    const uint64_t count = collection_count(open_set(sources, i, &set));
-
-    room->count += count;
-    room->bytes += collection_bytes(&set) + (set.type != type ? OP_SCORE_BYTES * count : 0);
-}
-
-/* Whether the entry has the work left for the sets from `sources->from` up to `end`. If not, answers
- * with an error. Below level 5 all is allowed that can be counted. */
-static bool may_combine(const struct kv *kv, const struct op_context *ctx,
-                        const struct sources *sources, uint32_t end)
-{
-    const uint32_t others = sources->how == KV_SETS_UNITE ? 0 : sources->count - 1;
-    struct set_builder_limits all = { 0 };
-
-    for (uint32_t i = sources->from; i < end; i++)
-        make_room(sources, i, sources->list[i].value.type, &all);
-    if (all.count >= UINT32_MAX) {
-        work_refuse(ctx, KV_BOUND_WORK);
-        return false;
-    }
-    return work_take(
-        kv, ctx, work_to_build(all.count, all.bytes) + work_to_look(all.count, all.bytes, others));
-}
-
-/* A set that is named again adds nothing to a union without scores. An entry below level 5 may name
- * one so often that no memory would hold all copies. */
-static bool is_repeated(const struct sources *sources, uint32_t i, enum kv_type type)
-{
-    return type == KV_TYPE_SET && sources->how == KV_SETS_UNITE && i > 0 &&
-           sources->list[i].value.bytes == sources->list[i - 1].value.bytes;
-}
-
-/* Visits the members of the sets from `sources->from` up to `end`. */
-static void build(struct sources *sources, uint32_t end, enum kv_type type,
-                  struct collection *result)
-{
-    struct set_builder_limits room = { 0 };
-    struct collection set;
-
-    for (uint32_t i = sources->from; i < end; i++)
-        if (!is_repeated(sources, i, type))
-            make_room(sources, i, type, &room);
-    set_builder_start(&sources->members, sources->pages, type, &room);
-    for (; sources->from < end; sources->from++)
-        if (!is_repeated(sources, sources->from, type))
-            collection_each(open_set(sources, sources->from, &set), visit, sources);
-    set_builder_end(&sources->members, sources->scores, result);
-}
-
-/* Of the members of one set, or of all if they are united. */
-static bool combine(const struct kv *kv, const struct op_context *ctx, uint32_t first,
-                    struct collection *result)
-{
-    const bool has_scores = op_takes_type(ctx->op, KV_TYPE_ZSET);
-    struct sources sources;
-
-    open_sources(kv, ctx, first, has_scores ? 2 : 1, &sources);
-    sources.how = (enum kv_set_combination)ctx->op->numbers[0];
-    sources.scores = (enum kv_aggregate)ctx->op->numbers[1];
-    sources.from = sources.how == KV_SETS_INTERSECT ? find_smallest(&sources) : 0;
-    const uint32_t end = sources.how == KV_SETS_UNITE ? sources.count : sources.from + 1;
-    const bool is_allowed = may_combine(kv, ctx, &sources, end);
-    if (is_allowed)
-        build(&sources, end, has_scores ? KV_TYPE_ZSET : KV_TYPE_SET, result);
-    close_sources(&sources);
-    return is_allowed;
-}
-
-void op_combine_sets(const struct kv *kv, const struct op_context *ctx)
-{
-    const bool has_scores = op_takes_type(ctx->op, KV_TYPE_ZSET);
-
-    op_reply_result(kv, ctx, combine, has_scores ? op_reply_scored : op_reply_members);
-}
-
-void op_store_sets(struct kv *kv, const struct op_context *ctx)
-{
-    op_store_result(kv, ctx, combine);
-}
-
-/* With a limit it may end early, so only the members up to that are sure to be looked for. */
-void op_count_common(const struct kv *kv, const struct op_context *ctx)
-{
-    const uint64_t most = ctx->op->numbers[0] > 0 ? (uint64_t)ctx->op->numbers[0] : UINT64_MAX;
-    const uint64_t work_max = work_left(kv, ctx);
-    uint64_t common = 0, work = 0;
-    struct sources sources;
-    struct collection set;
-    struct element member;
-    struct walk walk;
-
-    open_sources(kv, ctx, 0, 1, &sources);
-    sources.from = find_smallest(&sources);
-    const uint32_t count = collection_count(open_set(&sources, sources.from, &set));
-    const bool may_fit = work_to_look(count < most ? count : most, 0, sources.count) <= work_max;
-    collection_walk(&walk, &set, 0, count, false);
-    while (may_fit && common < most && work <= work_max && collection_next(&walk, &member)) {
-        common += belongs(&sources, &member);
-        work += work_to_look(1, member.name.size, sources.count);
-    }
-    work_count(kv, ctx, work);
-    if (may_fit && work <= work_max)
-        op_reply_number(ctx, (int64_t)common);
-    else
-        work_refuse(ctx, KV_BOUND_WORK);
-    close_sources(&sources);
-}
+/* SSCAN key [pattern]; cursor, COUNT -> array: the next cursor, array of members. */
+OP_DEFINE(SSCAN, LEVEL(4), ACL(OP_READS), .name = "sscan", .types = OP_TYPE_SET,
+          .arguments = { .keys = 1, .optional = 1 }, .numbers = { OP_NATURAL, OP_NATURAL },
+          .read = elements_scan, .cost = cost_scan_elements);

@@ -1,198 +1,11 @@
-/* Calls on the entries of streams. */
-#include "kv/types/stream_state.h"
+/* Streams: adding, trimming and reading entries. Consumer groups are in stream_group.c. */
+#include "kv/types/stream.h"
 
-#include "kv/base/bytes.h"
+#include "kv/types/elements_cost.h"
+#include "kv/types/stream_changes.h"
+#include "kv/types/stream_reply.h"
 
-#define VALUE_NUMBERS_MAX 6
-
-/* -- Elements ---------------------------------------------------------------------------------- */
-
-static struct kv_argument bytes_of(const struct stream_name *name)
-{
-    return (struct kv_argument){ name->bytes, name->size };
-}
-
-struct stream_name stream_name(enum stream_part part, const uint64_t *numbers, uint32_t count,
-                               const struct kv_argument *rest)
-{
-    struct stream_name name;
-
-    name.size = part != STREAM_ENTRY;
-    name.bytes[0] = (uint8_t)part;
-    name.size += stream_put(numbers, count, name.bytes + name.size);
-    if (rest != NULL && rest->size > 0) {
-        memcpy(name.bytes + name.size, rest->bytes, rest->size);
-        name.size += rest->size;
-    }
-    return name;
-}
-
-struct stream_name stream_name_of_id(const struct stream_id *id)
-{
-    return stream_name(STREAM_ENTRY, (uint64_t[]){ id->ms, id->seq }, 2, NULL);
-}
-
-bool stream_read(const struct kv_argument *from, void *value, size_t size)
-{
-    uint64_t numbers[VALUE_NUMBERS_MAX];
-
-    if (stream_take(from, numbers, (uint32_t)(size / 8)) == 0)
-        return false;
-    memcpy(value, numbers, size);
-    return true;
-}
-
-bool stream_get(const struct stream *stream, const struct stream_name *name, void *value,
-                size_t size)
-{
-    const struct kv_argument wanted = bytes_of(name);
-    struct element element;
-
-    return collection_get(&stream->opened.elements, &wanted, &element) &&
-           stream_read(&element.value, value, size);
-}
-
-struct kv_argument stream_text(const struct stream *stream, const struct stream_name *name)
-{
-    const struct kv_argument wanted = bytes_of(name);
-    struct element element;
-
-    return collection_get(&stream->opened.elements, &wanted, &element)
-               ? element.value
-               : (struct kv_argument){ (const uint8_t *)"", 0 };
-}
-
-bool stream_find_entry(const struct stream *stream, const struct stream_id *id,
-                       struct element *entry)
-{
-    const struct stream_name name = stream_name_of_id(id);
-    const struct kv_argument wanted = bytes_of(&name);
-
-    return collection_get(&stream->opened.elements, &wanted, entry);
-}
-
-void stream_set_text(struct kv *kv, struct stream *stream, const struct stream_name *name,
-                     const struct kv_argument *text)
-{
-    (void)op_put(kv, &stream->opened, &(struct element){ .name = bytes_of(name), .value = *text });
-}
-
-void stream_set(struct kv *kv, struct stream *stream, const struct stream_name *name,
-                const void *value, size_t size)
-{
-    uint8_t bytes[VALUE_NUMBERS_MAX * STREAM_NUMBER_MAX];
-    uint64_t numbers[VALUE_NUMBERS_MAX];
-
-    memcpy(numbers, value, size);
-    const uint32_t used = stream_put(numbers, (uint32_t)(size / 8), bytes);
-    stream_set_text(kv, stream, name, &(struct kv_argument){ bytes, used });
-}
-
-void stream_set_head(struct kv *kv, struct stream *stream)
-{
-    const struct stream_name name = stream_name(STREAM_HEAD, NULL, 0, NULL);
-
-    stream_set(kv, stream, &name, &stream->head, sizeof stream->head);
-}
-
-void stream_remove(struct kv *kv, struct stream *stream, const struct stream_name *name)
-{
-    const struct kv_argument gone = bytes_of(name);
-
-    op_begin_change(kv, &stream->opened);
-    (void)collection_remove(&stream->opened.elements, &gone);
-}
-
-/* No element comes before the head. */
-void stream_open(const struct kv *kv, const struct op_context *ctx, const struct kv_argument *key,
-                 struct stream *stream)
-{
-    const struct collection *elements = &stream->opened.elements;
-    struct element first;
-
-    stream->kv = kv;
-    op_open_key(kv, ctx, key, &stream->opened);
-    stream->head = (struct stream_head){ .removed = 0 };
-    if (collection_bytes(elements) == 0)
-        return;
-    collection_at(elements, 0, &first);
-    if (first.name.bytes[0] == STREAM_HEAD)
-        (void)stream_read(&first.value, &stream->head, sizeof stream->head);
-}
-
-/* -- Places ------------------------------------------------------------------------------------ */
-
-uint32_t stream_before(const struct stream *stream, const struct stream_name *name)
-{
-    const struct kv_argument bytes = bytes_of(name);
-
-    return collection_before(&stream->opened.elements, &(struct bound){ .name = &bytes });
-}
-
-uint32_t stream_up_to(const struct stream *stream, const struct stream_name *name)
-{
-    const struct kv_argument bytes = bytes_of(name);
-
-    return collection_before(&stream->opened.elements,
-                             &(struct bound){ .name = &bytes, .is_after = true });
-}
-
-uint32_t stream_before_id(const struct stream *stream, const struct stream_id *id)
-{
-    const struct stream_name name = stream_name_of_id(id);
-
-    return stream_before(stream, &name);
-}
-
-uint32_t stream_up_to_id(const struct stream *stream, const struct stream_id *id)
-{
-    const struct stream_name name = stream_name_of_id(id);
-
-    return stream_up_to(stream, &name);
-}
-
-uint32_t stream_first(const struct stream *stream)
-{
-    return stream_before_id(stream, &(struct stream_id){ 0, 0 });
-}
-
-uint32_t stream_entries(const struct stream *stream)
-{
-    return collection_count(&stream->opened.elements) - stream_first(stream);
-}
-
-struct stream_id stream_id_of(const struct element *entry)
-{
-    uint64_t id[2] = { 0, 0 };
-
-    (void)stream_take(&entry->name, id, 2); /* of all parts, only an entry begins with a number */
-    return (struct stream_id){ id[0], id[1] };
-}
-
-struct stream_id stream_id_at(const struct stream *stream, uint32_t place)
-{
-    struct element entry;
-
-    collection_at(&stream->opened.elements, place, &entry);
-    return stream_id_of(&entry);
-}
-
-struct stream_id stream_last(const struct stream *stream)
-{
-    const uint32_t count = collection_count(&stream->opened.elements);
-    struct stream_id last = { 0, 0 };
-
-    if (count > 0)
-        last = stream_id_at(stream, count - 1);
-    return stream_compare(&last, &stream->head.last) > 0 ? last : stream->head.last;
-}
-
-/* -- Ids --------------------------------------------------------------------------------------- */
-
-struct stream_id stream_read_id(const struct kv_argument *argument)
-{
-    return (struct stream_id){ bytes_load(argument->bytes, 8), bytes_load(argument->bytes + 8, 8) };
-}
+/* -- Adding and removing ----------------------------------------------------------------------- */
 
 /* The next id; the highest one stays. */
 static struct stream_id next_id(const struct stream_id *id)
@@ -201,37 +14,6 @@ static struct stream_id next_id(const struct stream_id *id)
         return (struct stream_id){ id->ms, id->seq + 1 };
     return id->ms < UINT64_MAX ? (struct stream_id){ id->ms + 1, 0 } : *id;
 }
-
-uint64_t stream_now(const struct kv *kv, const struct op_context *ctx)
-{
-    return ctx->clock_ms + (uint64_t)kv->store->unix_ms;
-}
-
-static uint32_t print(uint8_t *text, uint32_t at, uint64_t number)
-{
-    do
-        text[--at] = (uint8_t)('0' + number % 10);
-    while ((number /= 10) > 0);
-    return at;
-}
-
-uint32_t stream_print_id(const struct stream_id *id, uint8_t text[STREAM_ID_TEXT_MAX])
-{
-    uint32_t at = print(text, STREAM_ID_TEXT_MAX, id->seq);
-
-    text[--at] = '-';
-    return print(text, at, id->ms);
-}
-
-void stream_reply_id(const struct op_context *ctx, const struct stream_id *id)
-{
-    uint8_t text[STREAM_ID_TEXT_MAX];
-    const uint32_t from = stream_print_id(id, text);
-
-    op_reply_bytes(ctx, text + from, STREAM_ID_TEXT_MAX - from);
-}
-
-/* -- Adding and removing ----------------------------------------------------------------------- */
 
 /* The id of a new entry: what the client gave has 16 bytes, or 8 without the second number, or
  * none. If there is no such id, answers with an error. */
@@ -260,7 +42,7 @@ static bool choose_id(const struct kv *kv, const struct op_context *ctx,
     return false;
 }
 
-/* Removes the first entries: all but as many as the first number says, with KV_TO_GIVEN, or those
+/* Removes the first entries: all but as many as the first number says, with XTRIM_MAXLEN, or those
  * before `least`, if that is an id. The second number, unless it is 0, is the most to remove. */
 static uint32_t trim(struct kv *kv, const struct op_context *ctx, struct stream *stream,
                      const struct kv_argument *least)
@@ -268,10 +50,10 @@ static uint32_t trim(struct kv *kv, const struct op_context *ctx, struct stream 
     const int64_t kept = ctx->op->numbers[0], most = ctx->op->numbers[1];
     uint32_t removed = 0;
 
-    if (!op_has(ctx, KV_TO_GIVEN) && least->size == 0)
+    if (!op_has(ctx, XTRIM_MAXLEN) && least->size == 0)
         return 0;
     const uint32_t first = stream_first(stream), count = stream_entries(stream);
-    if (op_has(ctx, KV_TO_GIVEN)) {
+    if (op_has(ctx, XTRIM_MAXLEN)) {
         removed = count > kept ? count - (uint32_t)kept : 0;
     } else {
         const struct stream_id id = stream_read_id(least);
@@ -300,7 +82,7 @@ static struct kv_argument pack_fields(const struct kv_op *op, uint8_t *bytes)
     return fields;
 }
 
-void op_add_entry(struct kv *kv, const struct op_context *ctx)
+static void xadd(struct kv *kv, const struct op_context *ctx)
 {
     const size_t size =
         ctx->op->arguments_size + ctx->op->count; /* enough, with STREAM_SHARED too */
@@ -310,7 +92,7 @@ void op_add_entry(struct kv *kv, const struct op_context *ctx)
 
     op_arguments(ctx, arguments, 3);
     stream_open(kv, ctx, &arguments[0], &stream);
-    if (op_has(ctx, KV_IF_PRESENT) && !stream_exists(&stream)) {
+    if (op_has(ctx, XADD_NOMKSTREAM) && !stream_exists(&stream)) {
         op_reply_plain(ctx, KV_REPLY_NULL);
         return;
     }
@@ -327,12 +109,34 @@ void op_add_entry(struct kv *kv, const struct op_context *ctx)
         stream_reply_id(ctx, &id);
         op_end_change(kv, &stream.opened);
         if (trimmed > 0)
-            observe_besides(kv, &stream.opened.found.place, "txtrim", kv->store->last_version);
+            observe_besides(kv, &stream.opened.found.place,
+                            (struct op_event){ KV_EVENT_STREAM, "xtrim" }, kv->store->last_version);
     }
     op_scratch_release(kv, bytes, 2 * size);
 }
 
-void op_trim_stream(struct kv *kv, const struct op_context *ctx)
+/* An entry, the names of its fields, what the stream knows beyond its entries, and both ends of those
+ * that are trimmed. */
+static void xadd_cost(const struct estimate *estimate)
+{
+    cost_puts(estimate, 5);
+    estimate->cost->grown += STRING_SHORT_MAX + COLLECTION_ELEMENT_BYTES;
+}
+
+static bool xadd_is_valid(const struct kv_op *op)
+{
+    return STREAM_ARGUMENTS(op, STREAM_ANY, STREAM_NEW_ID, STREAM_ID_OR_NONE, STREAM_ANY);
+}
+
+/* XADD key id minid (field value)…; MAXLEN, LIMIT -> the id of the new entry, or null. It trims as
+ * XTRIM does. */
+OP_DEFINE(XADD, LEVEL(4), ACL(OP_WRITES), .name = "xadd", .types = OP_TYPE_STREAM,
+          .flags = OP_DENYOOM, .arguments = { .keys = 1, .values = 2, .repeat = 2 },
+          .numbers = { OP_NATURAL, OP_NATURAL }, .options = XTRIM_MAXLEN | XADD_NOMKSTREAM,
+          .is_valid = xadd_is_valid, .apply = xadd, .cost = xadd_cost,
+          .event = { KV_EVENT_STREAM, "xadd" }, .wakes = { .on = OP_ON_GROUP });
+
+static void xtrim(struct kv *kv, const struct op_context *ctx)
 {
     struct kv_argument arguments[2]; /* key, the least id to be kept */
     struct stream stream;
@@ -343,7 +147,18 @@ void op_trim_stream(struct kv *kv, const struct op_context *ctx)
     op_end_change(kv, &stream.opened);
 }
 
-void op_delete_entries(struct kv *kv, const struct op_context *ctx)
+static bool xtrim_is_valid(const struct kv_op *op)
+{
+    return STREAM_ARGUMENTS(op, STREAM_ANY, STREAM_ID_OR_NONE);
+}
+
+/* XTRIM key minid (empty: none); MAXLEN, LIMIT (0: none) -> how many entries were removed. */
+OP_DEFINE(XTRIM, LEVEL(4), ACL(OP_WRITES), .name = "xtrim", .types = OP_TYPE_STREAM,
+          .arguments = { .keys = 1, .values = 1 }, .numbers = { OP_NATURAL, OP_NATURAL },
+          .options = XTRIM_MAXLEN, .is_valid = xtrim_is_valid, .apply = xtrim, .cost = cost_remove,
+          .event = { KV_EVENT_STREAM, "xtrim" });
+
+static void xdel(struct kv *kv, const struct op_context *ctx)
 {
     struct kv_argument argument;
     struct element entry;
@@ -374,12 +189,22 @@ void op_delete_entries(struct kv *kv, const struct op_context *ctx)
     op_reply_number(ctx, removed);
 }
 
+static bool ids_is_valid(const struct kv_op *op)
+{
+    return STREAM_ARGUMENTS(op, STREAM_ANY, STREAM_ID);
+}
+
+/* XDEL key id… -> how many entries were deleted. */
+OP_DEFINE(XDEL, LEVEL(4), ACL(OP_WRITES), .name = "xdel", .types = OP_TYPE_STREAM,
+          .arguments = { .keys = 1, .repeat = 1 }, .is_valid = ids_is_valid, .apply = xdel,
+          .cost = cost_remove, .event = { KV_EVENT_STREAM, "xdel" });
+
 /* Sets the last id, and, if they are given, how many entries there were and which one was the
  * highest that was deleted. */
-void op_set_last_id(struct kv *kv, const struct op_context *ctx)
+static void xsetid(struct kv *kv, const struct op_context *ctx)
 {
     const uint64_t added = (uint64_t)ctx->op->numbers[0];
-    const bool has_added = op_has(ctx, KV_TO_GIVEN);
+    const bool has_added = op_has(ctx, XSETID_ENTRIESADDED);
     struct kv_argument arguments[3]; /* key, id, deleted id */
     struct stream stream;
 
@@ -409,23 +234,20 @@ void op_set_last_id(struct kv *kv, const struct op_context *ctx)
     }
 }
 
-/* -- Reading ----------------------------------------------------------------------------------- */
-
-void stream_reply_entries(const struct op_context *ctx, const struct stream *stream,
-                          struct range range)
+static bool xsetid_is_valid(const struct kv_op *op)
 {
-    struct stream_names names = { 0 };
-    struct element entry;
-    struct walk walk;
-
-    op_reply_array(ctx, (uint32_t)range.size);
-    collection_walk(&walk, &stream->opened.elements, (uint32_t)range.from, (uint32_t)range.size,
-                    op_has(ctx, KV_AT_RIGHT));
-    while (collection_next(&walk, &entry))
-        stream_reply_entry(ctx, stream, &names, &entry);
+    return STREAM_ARGUMENTS(op, STREAM_ANY, STREAM_ID, STREAM_ID_OR_NONE);
 }
 
-void op_count_entries(const struct kv *kv, const struct op_context *ctx)
+/* XSETID key last-id max-deleted-id (empty: unchanged); ENTRIESADDED -> OK. */
+OP_DEFINE(XSETID, LEVEL(4), ACL(OP_WRITES), .name = "xsetid", .types = OP_TYPE_STREAM,
+          .arguments = { .keys = 1, .values = 2 }, .numbers = { OP_NATURAL },
+          .options = XSETID_ENTRIESADDED, .is_valid = xsetid_is_valid, .apply = xsetid,
+          .cost = cost_put, .event = { KV_EVENT_STREAM, "xsetid" });
+
+/* -- Reading ----------------------------------------------------------------------------------- */
+
+static void xlen(const struct kv *kv, const struct op_context *ctx)
 {
     struct kv_argument key;
     struct stream stream;
@@ -439,8 +261,12 @@ void op_count_entries(const struct kv *kv, const struct op_context *ctx)
     op_reply_number(ctx, stream_entries(&stream));
 }
 
+/* XLEN key -> the number of entries. */
+OP_DEFINE(XLEN, LEVEL(4), ACL(OP_METADATA), .name = "xlen", .types = OP_TYPE_STREAM,
+          .flags = OP_READS_FEED, .arguments = { .keys = 1 }, .read = xlen, .cost = cost_small);
+
 /* The entries from one id to another, both included; at most as many as the number says. */
-struct range op_entries(const struct op_context *ctx, const struct stream *stream)
+static struct range ranks_between_ids(const struct op_context *ctx, const struct stream *stream)
 {
     const int64_t most = ctx->op->numbers[0];
     struct kv_argument arguments[3]; /* key, ids */
@@ -451,10 +277,10 @@ struct range op_entries(const struct op_context *ctx, const struct stream *strea
     const uint32_t from = stream_before_id(stream, &first), to = stream_up_to_id(stream, &last);
     const uint32_t all = to > from ? to - from : 0;
     const uint32_t size = most >= 0 && most < all ? (uint32_t)most : all;
-    return (struct range){ op_has(ctx, KV_AT_RIGHT) ? from + all - size : from, size };
+    return (struct range){ op_has(ctx, XRANGE_REV) ? from + all - size : from, size };
 }
 
-void op_get_entries(const struct kv *kv, const struct op_context *ctx)
+static void xrange(const struct kv *kv, const struct op_context *ctx)
 {
     struct kv_argument key;
     struct stream stream;
@@ -464,8 +290,24 @@ void op_get_entries(const struct kv *kv, const struct op_context *ctx)
     if (ctx->op->numbers[0] == 0 && stream_exists(&stream))
         op_reply_plain(ctx, KV_REPLY_NULL_ARRAY);
     else
-        stream_reply_entries(ctx, &stream, op_entries(ctx, &stream));
+        stream_reply_entries(ctx, &stream, ranks_between_ids(ctx, &stream));
 }
+
+static void xrange_cost(const struct estimate *estimate)
+{
+    const struct op_context ctx = cost_context(estimate);
+    struct stream stream;
+
+    stream_open(estimate->kv, &ctx, &estimate->key, &stream);
+    stream_tells_entries(estimate, &stream, ranks_between_ids(&ctx, &stream));
+}
+
+/* XRANGE key start end; COUNT (negative: all) -> array of entries, each an array of its id and an
+ * array of its fields and values. */
+OP_DEFINE(XRANGE, LEVEL(4), ACL(OP_READS), .name = "xrange", .types = OP_TYPE_STREAM,
+          .flags = OP_LARGE_REPLY, .arguments = { .keys = 1, .values = 2 },
+          .numbers = { OP_INTEGER }, .options = XRANGE_REV, .is_valid = ids_is_valid,
+          .read = xrange, .cost = xrange_cost);
 
 /* What XREAD wants of a stream: entries after an id of 16 bytes; of 1 byte: the last one; without
  * an id: none. The number is the most that it wants, unless it is 0. */
@@ -533,7 +375,7 @@ static void tell_news(const struct kv *kv, const struct op_context *ctx,
     stream_reply_entries(ctx, &stream, news(ctx, &stream, after));
 }
 
-void op_read_streams(const struct kv *kv, const struct op_context *ctx)
+static void xread(const struct kv *kv, const struct op_context *ctx)
 {
     struct kv_argument key, after;
     int64_t told = 0;
@@ -547,9 +389,9 @@ void op_read_streams(const struct kv *kv, const struct op_context *ctx)
         }
         told += count > 0;
     }
-    if (told == 0 && op_has(ctx, KV_OR_IDS))
+    if (told == 0 && op_has(ctx, XREAD_OR_IDS))
         tell_ids(kv, ctx);
-    if (told == 0 && !op_has(ctx, KV_OR_IDS))
+    if (told == 0 && !op_has(ctx, XREAD_OR_IDS))
         op_reply_plain(ctx, KV_REPLY_NULL_ARRAY);
     if (told == 0)
         return;
@@ -563,70 +405,9 @@ void op_read_streams(const struct kv *kv, const struct op_context *ctx)
     }
 }
 
-/* -- Costs ------------------------------------------------------------------------------------- */
-
-/* The fields of so many bytes of entries are not counted: each string takes a byte at least. */
-#define SURELY_SHORT (8u << 10)
-/* Room for the heads of an answer without any entry. */
-#define HEADS_MIN (16 * OP_REPLY_BYTES)
-
-uint64_t stream_bytes(const struct stream *stream, struct range range)
+static void xread_cost(const struct estimate *estimate)
 {
-    const struct collection *elements = &stream->opened.elements;
-
-    return collection_bytes_before(elements, (uint32_t)(range.from + range.size)) -
-           collection_bytes_before(elements, (uint32_t)range.from);
-}
-
-/* The size of an answer with these entries; or less, if that is too long already. */
-static uint64_t told_by(const struct estimate *estimate, const struct stream *stream,
-                        struct range range)
-{
-    const uint64_t bytes = stream_bytes(stream, range);
-    struct stream_names names = { 0 };
-    struct element entry;
-    struct walk walk;
-    uint64_t told = 0;
-
-    if (bytes <= SURELY_SHORT)
-        return bytes * (1 + OP_REPLY_BYTES);
-    if (cost_is_too_long(estimate, bytes))
-        return bytes;
-    collection_walk(&walk, &stream->opened.elements, (uint32_t)range.from, (uint32_t)range.size,
-                    false);
-    while (!cost_is_too_long(estimate, told) && collection_next(&walk, &entry))
-        told += stream_told(stream, &names, &entry);
-    return told;
-}
-
-void stream_tells(const struct estimate *estimate, uint64_t told)
-{
-    estimate->cost->told += told + cost_unknown(estimate) + HEADS_MIN;
-}
-
-void stream_tells_entries(const struct estimate *estimate, const struct stream *stream,
-                          struct range wanted)
-{
-    const uint32_t first = estimate->in_flight.longest > 0 ? stream_first(stream) : 0;
-    const struct range all = { first, collection_count(&stream->opened.elements) - first };
-    const bool may_move =
-        estimate->in_flight.longest > 0 && stream_bytes(stream, all) <= SURELY_SHORT;
-
-    stream_tells(estimate, told_by(estimate, stream, may_move ? all : wanted));
-}
-
-void cost_get_entries(const struct estimate *estimate)
-{
-    const struct op_context ctx = { .op = estimate->op };
-    struct stream stream;
-
-    stream_open(estimate->kv, &ctx, &estimate->key, &stream);
-    stream_tells_entries(estimate, &stream, op_entries(&ctx, &stream));
-}
-
-void cost_read_streams(const struct estimate *estimate)
-{
-    const struct op_context ctx = { .op = estimate->op };
+    const struct op_context ctx = cost_context(estimate);
     struct kv_argument key, after;
     struct stream stream;
     size_t at = 0;
@@ -641,3 +422,16 @@ void cost_read_streams(const struct estimate *estimate)
         stream_tells_entries(estimate, &stream, news(&ctx, &stream, &after));
     }
 }
+
+static bool xread_is_valid(const struct kv_op *op)
+{
+    return STREAM_ARGUMENTS_EACH(op, STREAM_ANY, STREAM_READ_ID);
+}
+
+/* XREAD (key id)…; COUNT (0: all) -> each stream that has entries after its id, with those entries;
+ * or a null array. */
+OP_DEFINE(XREAD, LEVEL(4), ACL(OP_READS), .name = "xread", .types = OP_TYPE_STREAM,
+          .flags = OP_LARGE_REPLY | OP_READS_FEED | OP_NOT_FROZEN,
+          .arguments = { .repeat = 2, .repeats_key = true }, .numbers = { OP_NATURAL },
+          .options = XREAD_OR_IDS, .is_valid = xread_is_valid, .read = xread, .cost = xread_cost,
+          .blocks = { .on = OP_ON_STREAM });

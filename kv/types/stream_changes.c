@@ -1,5 +1,8 @@
 /* Calls that read the last changes: XREAD, XLEN and XINFO STREAM of raftkv.changes. */
-#include "kv/types/stream_state.h"
+#include "kv/types/stream_changes.h"
+
+#include "kv/types/stream_group.h"
+#include "kv/types/stream_reply.h"
 
 /* An answer ends behind the change with which it has so many bytes: readers ask again anyway, and no
  * turn may take long. */

@@ -7,8 +7,7 @@
  * A set stays as long as its stream. Names are shared if that saves much; and only if the values have
  * a byte each, on average: so an answer is never much longer than the elements that it tells, which
  * costs rely on (told_by() in kv/types/stream.c). */
-#include "kv/op/work.h"
-#include "kv/types/stream_state.h"
+#include "kv/types/stream_field_names.h"
 
 #define SHARED STREAM_SHARED
 #define SETS_MAX STREAM_SETS_MAX

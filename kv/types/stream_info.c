@@ -1,6 +1,8 @@
 /* Calls that tell about streams and their groups: XPENDING and XINFO. */
-#include "kv/op/work.h"
+#include "kv/types/stream_changes.h"
+#include "kv/types/stream_group.h"
 #include "kv/types/stream_pel.h"
+#include "kv/types/stream_reply.h"
 
 static void tell_consumer(const struct op_context *ctx, const struct stream *stream,
                           uint64_t number)
@@ -114,7 +116,7 @@ static void tell_pending(const struct kv *kv, const struct op_context *ctx,
     (void)visit(ctx, stream, group, &wanted, true);
 }
 
-void op_get_pending(const struct kv *kv, const struct op_context *ctx)
+static void xpending(const struct kv *kv, const struct op_context *ctx)
 {
     struct kv_argument arguments[2]; /* key, group */
     struct stream stream;
@@ -137,35 +139,16 @@ static void tell_map(const struct op_context *ctx, uint32_t pairs)
     op_reply(ctx, &(struct kv_reply){ KV_REPLY_MAP, .number = pairs });
 }
 
-static void tell_word(const struct op_context *ctx, const char *word)
-{
-    op_reply_bytes(ctx, (const uint8_t *)word, (uint32_t)strlen(word));
-}
-
-/* XSETID and XGROUP can set a count just below the highest number, and entries then take it beyond.
- * It is told as the highest that these commands accept, so that an export can be imported. */
-static void tell_count(const struct op_context *ctx, const char *word, uint64_t count)
-{
-    tell_word(ctx, word);
-    op_reply_number(ctx, count < INT64_MAX ? (int64_t)count : INT64_MAX);
-}
-
-static void tell_id(const struct op_context *ctx, const char *word, const struct stream_id *id)
-{
-    tell_word(ctx, word);
-    stream_reply_id(ctx, id);
-}
-
 static void tell_name(const struct op_context *ctx, const struct kv_argument *name)
 {
-    tell_word(ctx, "name");
+    stream_reply_word(ctx, "name");
     op_reply_bytes(ctx, name->bytes, name->size);
 }
 
 /* `count_1`: one more than the count; 0: unknown. */
 static void tell_known(const struct op_context *ctx, const char *word, uint64_t count_1)
 {
-    tell_word(ctx, word);
+    stream_reply_word(ctx, word);
     if (count_1 == 0)
         op_reply_plain(ctx, KV_REPLY_NULL);
     else
@@ -177,28 +160,11 @@ static void tell_lag(const struct op_context *ctx, const struct stream *stream,
 {
     int64_t lag;
 
-    tell_word(ctx, "lag");
+    stream_reply_word(ctx, "lag");
     if (group_lag(stream, group, &lag))
         op_reply_number(ctx, lag);
     else
         op_reply_plain(ctx, KV_REPLY_NULL);
-}
-
-/* Redis also tells how large its tree is, with 100 entries a node. Nothing here looks like that. */
-#define NODE_ENTRIES 100
-
-void stream_reply_summary(const struct op_context *ctx, const struct stream_summary *summary)
-{
-    const uint64_t count = summary->count;
-    const uint64_t nodes = count / NODE_ENTRIES + (count % NODE_ENTRIES > 0);
-
-    tell_count(ctx, "length", count);
-    tell_count(ctx, "radix-tree-keys", nodes);
-    tell_count(ctx, "radix-tree-nodes", 1 + nodes);
-    tell_id(ctx, "last-generated-id", &summary->last);
-    tell_id(ctx, "max-deleted-entry-id", &summary->deleted);
-    tell_count(ctx, "entries-added", summary->added);
-    tell_id(ctx, "recorded-first-entry-id", &summary->first);
 }
 
 static void tell_stream(const struct op_context *ctx, const struct stream *stream)
@@ -252,7 +218,7 @@ static void tell_edge(const struct op_context *ctx, const struct stream *stream,
 {
     struct element entry;
 
-    tell_word(ctx, word);
+    stream_reply_word(ctx, word);
     if (stream_entries(stream) == 0) {
         op_reply_plain(ctx, KV_REPLY_NULL);
         return;
@@ -267,7 +233,7 @@ static void tell_short(const struct op_context *ctx, const struct stream *stream
 
     tell_map(ctx, 10);
     tell_stream(ctx, stream);
-    tell_count(ctx, "groups", groups.end - groups.place);
+    stream_reply_count(ctx, "groups", groups.end - groups.place);
     tell_edge(ctx, stream, "first-entry", stream_first(stream));
     tell_edge(ctx, stream, "last-entry", collection_count(&stream->opened.elements) - 1);
 }
@@ -281,9 +247,9 @@ static void tell_groups(const struct op_context *ctx, const struct stream *strea
         const struct group *group = &groups.group;
         tell_map(ctx, 6);
         tell_name(ctx, &groups.name);
-        tell_count(ctx, "consumers", part_of(stream, STREAM_CONSUMER, group->number).size);
-        tell_count(ctx, "pending", part_of(stream, STREAM_PENDING, group->number).size);
-        tell_id(ctx, "last-delivered-id", &group->last);
+        stream_reply_count(ctx, "consumers", part_of(stream, STREAM_CONSUMER, group->number).size);
+        stream_reply_count(ctx, "pending", part_of(stream, STREAM_PENDING, group->number).size);
+        stream_reply_named_id(ctx, "last-delivered-id", &group->last);
         tell_known(ctx, "entries-read", group->read_1);
         tell_lag(ctx, stream, group);
     }
@@ -302,10 +268,10 @@ static void tell_consumers(const struct kv *kv, const struct op_context *ctx,
         const int64_t inactive_ms = (int64_t)(now_ms - (consumer->active_ms_1 - 1));
         tell_map(ctx, 4);
         tell_name(ctx, &consumers.name);
-        tell_count(ctx, "pending", part_of(stream, STREAM_OWNED, consumer->number).size);
-        tell_word(ctx, "idle");
+        stream_reply_count(ctx, "pending", part_of(stream, STREAM_OWNED, consumer->number).size);
+        stream_reply_word(ctx, "idle");
         op_reply_number(ctx, idle_ms > 0 ? idle_ms : 0);
-        tell_word(ctx, "inactive");
+        stream_reply_word(ctx, "inactive");
         op_reply_number(ctx, consumer->active_ms_1 == 0 ? -1 : inactive_ms > 0 ? inactive_ms : 0);
     }
 }
@@ -321,8 +287,8 @@ static void tell_all_pending(const struct op_context *ctx, const struct stream *
     const uint64_t most = (uint64_t)ctx->op->numbers[1];
     const uint64_t count = most > 0 && most < all.size ? most : all.size;
 
-    tell_count(ctx, "pel-count", all.size);
-    tell_word(ctx, "pending");
+    stream_reply_count(ctx, "pel-count", all.size);
+    stream_reply_word(ctx, "pending");
     op_reply_array(ctx, (uint32_t)count);
     for (uint64_t i = 0; i < count; i++) {
         const struct stream_id id = pending_at(stream, all.from + i);
@@ -345,18 +311,18 @@ static void tell_full_group(const struct op_context *ctx, const struct stream *s
 
     tell_map(ctx, 7);
     tell_name(ctx, &groups->name);
-    tell_id(ctx, "last-delivered-id", &group->last);
+    stream_reply_named_id(ctx, "last-delivered-id", &group->last);
     tell_known(ctx, "entries-read", group->read_1);
     tell_lag(ctx, stream, group);
     tell_all_pending(ctx, stream, group, NULL);
-    tell_word(ctx, "consumers");
+    stream_reply_word(ctx, "consumers");
     op_reply_array(ctx, (uint32_t)consumers.left.size);
     while (consumers_next(&consumers)) {
         const struct consumer *consumer = &consumers.consumer;
         tell_map(ctx, 5);
         tell_name(ctx, &consumers.name);
-        tell_count(ctx, "seen-time", consumer->seen_ms);
-        tell_count(ctx, "active-time", consumer->active_ms_1 - 1);
+        stream_reply_count(ctx, "seen-time", consumer->seen_ms);
+        stream_reply_count(ctx, "active-time", consumer->active_ms_1 - 1);
         tell_all_pending(ctx, stream, group, consumer);
     }
 }
@@ -369,17 +335,17 @@ static void tell_full(const struct op_context *ctx, const struct stream *stream)
 
     tell_map(ctx, 9);
     tell_stream(ctx, stream);
-    tell_word(ctx, "entries");
+    stream_reply_word(ctx, "entries");
     stream_reply_entries(
         ctx, stream,
         (struct range){ stream_first(stream), most > 0 && most < count ? most : count });
-    tell_word(ctx, "groups");
+    stream_reply_word(ctx, "groups");
     op_reply_array(ctx, groups.end - groups.place);
     while (next_group(&groups))
         tell_full_group(ctx, stream, &groups);
 }
 
-void op_stream_info(const struct kv *kv, const struct op_context *ctx)
+static void xinfo(const struct kv *kv, const struct op_context *ctx)
 {
     struct kv_argument arguments[2]; /* key, group */
     struct stream stream;
@@ -427,10 +393,10 @@ void op_stream_info(const struct kv *kv, const struct op_context *ctx)
 /* So many consumers may get their first entry by writes under way. */
 #define CONSUMERS_SOON 1024u
 
-void cost_get_pending(const struct estimate *estimate)
+static void xpending_cost(const struct estimate *estimate)
 {
     const bool is_summary = estimate->op->count == 2;
-    const struct op_context ctx = { .op = estimate->op };
+    const struct op_context ctx = cost_context(estimate);
     struct stream stream;
     struct group group;
     uint64_t count = 0;
@@ -485,10 +451,10 @@ static uint64_t told_by_all_pending(const struct stream *stream, uint64_t most)
            (of_consumers < all ? of_consumers : all) * PENDING_TOLD;
 }
 
-void cost_stream_info(const struct estimate *estimate)
+static void xinfo_cost(const struct estimate *estimate)
 {
     const bool is_full = estimate->op->numbers[0] == KV_INFO_FULL;
-    const struct op_context ctx = { .op = estimate->op };
+    const struct op_context ctx = cost_context(estimate);
     const uint64_t most = (uint64_t)estimate->op->numbers[1];
     struct stream stream;
 
@@ -512,3 +478,28 @@ void cost_stream_info(const struct estimate *estimate)
         stream_tells_entries(estimate, &stream,
                              (struct range){ first, most > 0 && most < count ? most : count });
 }
+
+static bool xpending_is_valid(const struct kv_op *op)
+{
+    return op->count != 3 && STREAM_ARGUMENTS(op, STREAM_ANY, STREAM_GROUP_NAME, STREAM_ID,
+                                              STREAM_ID, STREAM_GROUP_NAME);
+}
+
+/* XPENDING key group [start end [consumer]]; COUNT, IDLE -> the PEL entries between the ids;
+ * without ids, a summary of the PEL. */
+OP_DEFINE(XPENDING, LEVEL(4), ACL(OP_READS), .name = "xpending", .types = OP_TYPE_STREAM,
+          .flags = OP_LARGE_REPLY, .arguments = { .keys = 1, .values = 1, .optional = 3 },
+          .numbers = { OP_NATURAL, OP_NATURAL }, .is_valid = xpending_is_valid, .read = xpending,
+          .cost = xpending_cost);
+
+static bool xinfo_is_valid(const struct kv_op *op)
+{
+    return (op->numbers[0] >= KV_INFO_CONSUMERS) == (op->count == 2) &&
+           STREAM_ARGUMENTS(op, STREAM_ANY, STREAM_GROUP_NAME);
+}
+
+/* XINFO key [group]; enum kv_stream_info, COUNT (0: all) -> the maps of Redis's XINFO. */
+OP_DEFINE(XINFO, LEVEL(4), ACL(OP_READS), .name = "xinfo", .types = OP_TYPE_STREAM,
+          .flags = OP_LARGE_REPLY | OP_READS_FEED, .arguments = { .keys = 1, .optional = 1 },
+          .numbers = { OP_ONE_OF_5, OP_NATURAL }, .is_valid = xinfo_is_valid, .read = xinfo,
+          .cost = xinfo_cost);

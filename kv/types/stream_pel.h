@@ -23,6 +23,9 @@ bool group_find(const struct stream *stream, const struct kv_argument *name, str
 void group_set(struct kv *kv, struct stream *stream, const struct kv_argument *name,
                const struct group *group);
 
+/* A number for a new group or consumer. PEL entries hold such numbers, so as not to repeat names. */
+uint64_t group_next_number(struct kv *kv, struct stream *stream);
+
 bool consumer_find(const struct stream *stream, const struct group *group,
                    const struct kv_argument *name, struct consumer *consumer);
 void consumer_set(struct kv *kv, struct stream *stream, const struct group *group,

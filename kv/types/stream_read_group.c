@@ -1,7 +1,8 @@
-/* Calls that give entries to consumers, and take them back. */
-#include "kv/base/bytes.h"
-#include "kv/op/work.h"
+/* XREADGROUP, XACK, XCLAIM and XAUTOCLAIM: delivering entries to the consumers of a group. */
+#include "kv/types/elements_cost.h"
+#include "kv/types/stream_group.h"
 #include "kv/types/stream_pel.h"
+#include "kv/types/stream_reply.h"
 
 /* -- XREADGROUP -------------------------------------------------------------------------------- */
 
@@ -77,10 +78,10 @@ static void tell_news(struct kv *kv, const struct op_context *ctx, struct readin
         const struct stream_id id = stream_id_of(&entry);
         stream_reply_entry(ctx, stream, &(struct stream_names){ 0 }, &entry);
         group_note_read(stream, &reading->group, &id);
-        if (!op_has(ctx, KV_NO_PENDING))
+        if (!op_has(ctx, XREADGROUP_NOACK))
             pending_set(kv, stream, &reading->group, &id, &pending);
     }
-    if (count > 0 && !op_has(ctx, KV_NO_PENDING))
+    if (count > 0 && !op_has(ctx, XREADGROUP_NOACK))
         reading->consumer.active_ms_1 = pending.since_ms + 1;
     group_set(kv, stream, &reading->group_name, &reading->group);
 }
@@ -147,7 +148,7 @@ static uint64_t count_given(const struct op_context *ctx, const struct reading *
 
 /* A stream without news is not told. If one is there twice, the second time tells what the first has
  * left. */
-void op_read_group(struct kv *kv, const struct op_context *ctx)
+static void xreadgroup(struct kv *kv, const struct op_context *ctx)
 {
     const uint32_t count = ctx->op->count / 4;
     uint8_t *are_told = op_scratch(kv, count);
@@ -183,7 +184,7 @@ void op_read_group(struct kv *kv, const struct op_context *ctx)
 
 /* -- XACK -------------------------------------------------------------------------------------- */
 
-void op_acknowledge(struct kv *kv, const struct op_context *ctx)
+static void xack(struct kv *kv, const struct op_context *ctx)
 {
     struct kv_argument arguments[2], id; /* key, group */
     struct stream stream;
@@ -201,6 +202,16 @@ void op_acknowledge(struct kv *kv, const struct op_context *ctx)
     op_end_change(kv, &stream.opened);
     op_reply_number(ctx, removed);
 }
+
+static bool xack_is_valid(const struct kv_op *op)
+{
+    return STREAM_ARGUMENTS(op, STREAM_ANY, STREAM_GROUP_NAME, STREAM_ID);
+}
+
+/* XACK key group id… -> how many of the entries were in the group's PEL. */
+OP_DEFINE(XACK, LEVEL(4), ACL(OP_WRITES), .name = "xack", .types = OP_TYPE_STREAM,
+          .arguments = { .keys = 1, .values = 1, .repeat = 1 }, .is_valid = xack_is_valid,
+          .apply = xack, .cost = cost_remove, .event = { KV_EVENT_FEED_ONLY, "xack" });
 
 /* -- XCLAIM, XAUTOCLAIM ------------------------------------------------------------------------ */
 
@@ -269,12 +280,12 @@ static void claim_entry(struct kv *kv, const struct op_context *ctx, struct clai
         return;
     }
     const int64_t idle_ms = (int64_t)(claim->now_ms - pending.since_ms);
-    if (is_pending ? idle_ms < ctx->op->numbers[0] : !op_has(ctx, KV_FORCE))
+    if (is_pending ? idle_ms < ctx->op->numbers[0] : !op_has(ctx, XCLAIM_FORCE))
         return;
     pending.consumer = claim->consumer.number;
     pending.since_ms = claim->since_ms;
     pending.times =
-        claim->times_1 > 0 ? claim->times_1 - 1 : pending.times + !op_has(ctx, KV_ONLY_IDS);
+        claim->times_1 > 0 ? claim->times_1 - 1 : pending.times + !op_has(ctx, XCLAIM_JUSTID);
     pending_set(kv, &claim->stream, &claim->group, id, &pending);
     claim->ids[claim->claimed++] = *id;
 }
@@ -290,7 +301,7 @@ static void end_claim(struct kv *kv, const struct op_context *ctx, struct claim 
     consumer_set(kv, &claim->stream, &claim->group, &arguments[2], &claim->consumer);
     op_reply_array(ctx, claim->claimed);
     for (uint32_t i = 0; i < claim->claimed; i++)
-        if (op_has(ctx, KV_ONLY_IDS))
+        if (op_has(ctx, XCLAIM_JUSTID))
             stream_reply_id(ctx, &claim->ids[i]);
         else if (stream_find_entry(&claim->stream, &claim->ids[i], &entry))
             stream_reply_entry(ctx, &claim->stream, &(struct stream_names){ 0 }, &entry);
@@ -304,7 +315,7 @@ static void release_claim(struct kv *kv, struct claim *claim)
 
 /* The fourth argument is when the entries count as delivered, 8 bytes, and an id up to which the
  * group has read at least. */
-void op_claim(struct kv *kv, const struct op_context *ctx)
+static void xclaim(struct kv *kv, const struct op_context *ctx)
 {
     struct kv_argument arguments[4], argument;
     struct claim claim;
@@ -335,7 +346,7 @@ void op_claim(struct kv *kv, const struct op_context *ctx)
     release_claim(kv, &claim);
 }
 
-void op_claim_idle(struct kv *kv, const struct op_context *ctx)
+static void xautoclaim(struct kv *kv, const struct op_context *ctx)
 {
     const uint64_t most = (uint64_t)ctx->op->numbers[1];
     struct kv_argument arguments[4]; /* key, group, consumer, the id to begin with */
@@ -439,7 +450,7 @@ static void cost_news(const struct estimate *estimate, const struct op_context *
     count += estimate->in_flight.collection / OP_WEIGHT_BYTES;
     count = count < most ? count : most;
     gives(estimate, count);
-    if (!op_has(ctx, KV_NO_PENDING))
+    if (!op_has(ctx, XREADGROUP_NOACK))
         adds_pending(estimate, count);
 }
 
@@ -474,9 +485,9 @@ static void cost_again(const struct estimate *estimate, const struct op_context 
     touches(estimate);
 }
 
-void cost_read_group(const struct estimate *estimate)
+static void xreadgroup_cost(const struct estimate *estimate)
 {
-    const struct op_context ctx = { .op = estimate->op };
+    const struct op_context ctx = cost_context(estimate);
     struct reading reading;
     bool has_group;
     size_t at = 0;
@@ -523,10 +534,10 @@ static void cost_claim_idle(const struct estimate *estimate, const struct stream
     gives(estimate, claimed);
 }
 
-void cost_claim(const struct estimate *estimate)
+static void xclaim_cost(const struct estimate *estimate)
 {
     const bool looks = estimate->op->opcode == KV_OP_XAUTOCLAIM;
-    const struct op_context ctx = { .op = estimate->op };
+    const struct op_context ctx = cost_context(estimate);
     struct kv_argument arguments[4], argument;
     struct element entry;
     struct stream stream;
@@ -536,7 +547,7 @@ void cost_claim(const struct estimate *estimate)
     op_arguments(&ctx, arguments, 4);
     stream_open(estimate->kv, &ctx, &arguments[0], &stream);
     adds_consumer(estimate, &stream, &arguments[1], &arguments[2]);
-    if (!looks && op_has(&ctx, KV_FORCE))
+    if (!looks && op_has(&ctx, XCLAIM_FORCE))
         adds_pending(estimate, estimate->op->count - 4);
     if (looks)
         cost_claim_idle(estimate, &stream, arguments);
@@ -550,3 +561,46 @@ void cost_claim(const struct estimate *estimate)
     }
     stream_tells(estimate, told + estimate->op->arguments_size);
 }
+
+static bool xreadgroup_is_valid(const struct kv_op *op)
+{
+    return STREAM_ARGUMENTS_EACH(op, STREAM_ANY, STREAM_ID_OR_NONE, STREAM_GROUP_NAME,
+                                 STREAM_GROUP_NAME);
+}
+
+/* XREADGROUP (key id group consumer)…; COUNT (0: up to NEWS_MAX new entries, or the whole PEL) ->
+ * as XREAD. An empty id stands for ">": entries that the group has not read. Otherwise the reply
+ * has the consumer's PEL after the id, with null for entries that were deleted. */
+OP_DEFINE(XREADGROUP, LEVEL(4), ACL(OP_READS), .name = "xreadgroup", .types = OP_TYPE_STREAM,
+          .flags = OP_LARGE_REPLY, .arguments = { .repeat = 4, .repeats_key = true },
+          .numbers = { OP_NATURAL }, .options = XREADGROUP_NOACK, .is_valid = xreadgroup_is_valid,
+          .apply = xreadgroup, .cost = xreadgroup_cost,
+          .event = { KV_EVENT_FEED_ONLY, "xreadgroup" }, .blocks = { .on = OP_ON_GROUP });
+
+static bool xclaim_is_valid(const struct kv_op *op)
+{
+    return STREAM_ARGUMENTS(op, STREAM_ANY, STREAM_GROUP_NAME, STREAM_GROUP_NAME,
+                            STREAM_TIME_AND_ID, STREAM_ID);
+}
+
+/* XCLAIM key group consumer time-and-LASTID id…; min-idle-time, RETRYCOUNT + 1 (0: not given) ->
+ * array of the claimed entries. The time is IDLE with KV_AT_FROM_NOW, and TIME with KV_AT_UNIX. */
+OP_DEFINE(XCLAIM, LEVEL(4), ACL(OP_WRITES), .name = "xclaim", .types = OP_TYPE_STREAM,
+          .flags = OP_LARGE_REPLY, .arguments = { .keys = 1, .values = 4, .optional = OP_MANY },
+          .numbers = { OP_NATURAL, OP_NATURAL },
+          .options = XCLAIM_JUSTID | XCLAIM_FORCE | KV_AT_TIME, .rivals = { KV_AT_TIME },
+          .is_valid = xclaim_is_valid, .apply = xclaim, .cost = xclaim_cost,
+          .event = { KV_EVENT_FEED_ONLY, "xclaim" });
+
+static bool xautoclaim_is_valid(const struct kv_op *op)
+{
+    return STREAM_ARGUMENTS(op, STREAM_ANY, STREAM_GROUP_NAME, STREAM_GROUP_NAME, STREAM_ID);
+}
+
+/* XAUTOCLAIM key group consumer start; min-idle-time, COUNT -> array: the id to go on with, the
+ * claimed entries, the ids of entries that were deleted. */
+OP_DEFINE(XAUTOCLAIM, LEVEL(4), ACL(OP_WRITES), .name = "xautoclaim", .types = OP_TYPE_STREAM,
+          .flags = OP_LARGE_REPLY, .arguments = { .keys = 1, .values = 3 },
+          .numbers = { OP_NATURAL, OP_NATURAL }, .options = XCLAIM_JUSTID,
+          .is_valid = xautoclaim_is_valid, .apply = xautoclaim, .cost = xclaim_cost,
+          .event = { KV_EVENT_FEED_ONLY, "xautoclaim" });

@@ -3,7 +3,7 @@
 #pragma once
 
 #include "kv/collection/stream_layout.h"
-#include "kv/op/context.h"
+#include "kv/op/cost.h"
 
 /* These structs are the values of elements, as stream_get() and stream_set() have them. */
 struct stream_id {
@@ -26,6 +26,11 @@ struct stream_name {
     uint8_t bytes[1 + 3 * STREAM_NUMBER_MAX + KV_GROUP_NAME_MAX];
     uint32_t size;
 };
+
+static inline struct kv_argument bytes_of(const struct stream_name *name)
+{
+    return (struct kv_argument){ name->bytes, name->size };
+}
 
 /* An empty stream if there is no key. To change it: the functions below, and then
  * op_end_change(). */
@@ -89,55 +94,20 @@ uint64_t stream_now(const struct kv *kv, const struct op_context *ctx);
 uint32_t stream_print_id(const struct stream_id *id, uint8_t text[STREAM_ID_TEXT_MAX]);
 
 void stream_reply_id(const struct op_context *ctx, const struct stream_id *id);
-/* For costs: the size of the elements at these places. */
-uint64_t stream_bytes(const struct stream *stream, struct range range);
-/* An answer has so many bytes, or these entries: as the store is now. Writes under way may add
- * entries, which is counted. They may also move the range: in a long stream, the entries that are
- * told instead count as if they were as long as these. */
-void stream_tells(const struct estimate *estimate, uint64_t told);
-void stream_tells_entries(const struct estimate *estimate, const struct stream *stream,
-                          struct range wanted);
 
-/* The entries that an XRANGE names. */
-struct range op_entries(const struct op_context *ctx, const struct stream *stream);
-/* The first 7 pairs of XINFO STREAM. */
-struct stream_summary {
-    uint64_t count, added; /* entries; all that there ever were */
-    struct stream_id first, last, deleted;
+/* What an argument of an op on streams may be. */
+enum stream_argument {
+    STREAM_ANY,         /* a key, a field or a value */
+    STREAM_ID,
+    STREAM_ID_OR_NONE,  /* may be empty */
+    STREAM_NEW_ID,      /* of XADD: an id; its first 8 bytes for "ms-*"; empty for "*" */
+    STREAM_READ_ID,     /* of XREAD: an id; 1 byte for "+"; empty for "$" */
+    STREAM_GROUP_NAME,  /* of a consumer group or a consumer */
+    STREAM_TIME_AND_ID, /* of XCLAIM: 8 bytes, then an id */
 };
-void stream_reply_summary(const struct op_context *ctx, const struct stream_summary *summary);
-/* Array of the entries at these places. */
-void stream_reply_entries(const struct op_context *ctx, const struct stream *stream,
-                          struct range range);
-
-/* -- stream_field_names.c ---------------------------------------------------------------------------- */
-
-/* The names that the last entry shares with others. Begin with all 0, also after each change. */
-struct stream_names {
-    uint64_t set;
-    struct kv_argument strings;
-};
-void stream_reply_entry(const struct op_context *ctx, const struct stream *stream,
-                        struct stream_names *names, const struct element *entry);
-/* For costs: the size of an answer with this entry. */
-uint64_t stream_told(const struct stream *stream, struct stream_names *names,
-                     const struct element *entry);
-/* The value of a new entry with these fields: either as they are, or written to `bytes`, at most 2
- * more than they have. May add to the stream. */
-struct kv_argument stream_share_names(struct kv *kv, struct stream *stream,
-                                      const struct kv_argument *packed, uint8_t *bytes);
-
-/* -- stream_changes.c: the last changes, read as a stream (kv/store/change_feed.h) -------------------------- */
-
-/* How many changes XREAD wants after this id; CHANGES_MISSING: some are in the window no more. Then
- * changes_reply_missing() answers. changes_reply_news() tells an array of them. */
-#define CHANGES_MISSING UINT32_MAX
-uint32_t changes_count_news(const struct kv *kv, const struct op_context *ctx,
-                            const struct kv_argument *after);
-void changes_reply_news(const struct kv *kv, const struct op_context *ctx,
-                        const struct kv_argument *after);
-void changes_reply_missing(const struct kv *kv, const struct op_context *ctx);
-struct stream_id changes_last(const struct kv *kv);
-void changes_reply_info(const struct kv *kv, const struct op_context *ctx);
-/* For costs: the size of an answer with them. */
-uint64_t changes_told(const struct estimate *estimate, const struct kv_argument *after);
+/* Whether the op's arguments are of these kinds. STREAM_ARGUMENTS repeats the last kind for further
+ * arguments, and STREAM_ARGUMENTS_EACH repeats the whole list, once for each stream. */
+#define STREAM_ARGUMENTS(op, ...) stream_arguments_fit(op, STREAM_KINDS(__VA_ARGS__), false)
+#define STREAM_ARGUMENTS_EACH(op, ...) stream_arguments_fit(op, STREAM_KINDS(__VA_ARGS__), true)
+#define STREAM_KINDS(...) (const enum stream_argument[]){ __VA_ARGS__ }, sizeof((enum stream_argument[]){ __VA_ARGS__ }) / sizeof(enum stream_argument)
+bool stream_arguments_fit(const struct kv_op *op, const enum stream_argument *kinds, size_t count, bool is_cyclic);

@@ -1,8 +1,8 @@
-/* Calls that read and write strings, whole and in part. */
-#include <assert.h>
-#include <string.h>
+/* Strings: SET, GET and their kin, whole and in part, and counters. */
+#include "kv/types/string.h"
 
-#include "kv/op/context.h"
+#include "kv/op/cost.h"
+#include "kv/types/increment.h"
 
 /* -- Writing whole values ---------------------------------------------------------------------- */
 
@@ -13,7 +13,7 @@ static void write_argument(struct kv *kv, struct place *place, const struct kv_a
     op_write(kv, place, &content);
 }
 
-void op_set(struct kv *kv, const struct op_context *ctx)
+static void set(struct kv *kv, const struct op_context *ctx)
 {
     struct kv_argument arguments[2]; /* key, value */
     struct found old;
@@ -22,26 +22,58 @@ void op_set(struct kv *kv, const struct op_context *ctx)
     op_arguments(ctx, arguments, 2);
     if (op_is_too_long(ctx, arguments[1].size) || !op_expires_later(kv, ctx, &expires_ms))
         return;
-    bool is_plain = !op_has(ctx, KV_IF_ABSENT | KV_IF_PRESENT | KV_WITH_OLD | KV_KEEP_EXPIRY);
+    bool is_plain = !op_has(ctx, SET_NX | SET_XX | SET_GET | SET_KEEPTTL);
     if (is_plain) /* the old value does not matter */
         old.place = op_first_place(kv, ctx);
     bool exists = !is_plain && op_find_first(kv, ctx, &old);
-    bool is_refused = exists ? op_has(ctx, KV_IF_ABSENT) : op_has(ctx, KV_IF_PRESENT);
-    if (exists && op_has(ctx, KV_WITH_OLD))
+    bool is_refused = exists ? op_has(ctx, SET_NX) : op_has(ctx, SET_XX);
+    if (exists && op_has(ctx, SET_GET))
         op_reply_value(ctx, &old.item);
-    else if (is_refused || op_has(ctx, KV_WITH_OLD))
+    else if (is_refused || op_has(ctx, SET_GET))
         op_reply_plain(ctx, KV_REPLY_NULL);
     if (is_refused)
         return;
-    if (exists && op_has(ctx, KV_KEEP_EXPIRY))
+    if (exists && op_has(ctx, SET_KEEPTTL))
         expires_ms = old.item.expires_ms;
     write_argument(kv, &old.place, &arguments[1], expires_ms);
-    if (!op_has(ctx, KV_WITH_OLD))
+    if (!op_has(ctx, SET_GET))
         op_reply(ctx, &(struct kv_reply){ .type = KV_REPLY_OK,
                                           .number = (int64_t)kv->store->last_version });
 }
 
-void op_set_version(struct kv *kv, const struct op_context *ctx)
+static void set_cost(const struct estimate *estimate)
+{
+    const struct kv_op *op = estimate->op;
+    struct kv_argument key, value;
+    size_t offset = 0;
+
+    while (kv_op_next(op, &offset, &key) && kv_op_next(op, &offset, &value)) {
+        estimate->cost->grown += (uint64_t)key.size + value.size + COST_ITEM_BYTES;
+        cost_writes_value(estimate, value.size);
+        cost_replies(estimate, (op->options & SET_GET) != 0 ? cost_value_size(estimate, &key) : 0);
+    }
+}
+
+static void set_notify(const struct kv *kv, const struct kv_op *op, const struct kv_argument *key,
+                       uint64_t version)
+{
+    const bool has_expiry =
+        (op->options & KV_AT_TIME) != 0 || ((op->options & KV_AT_OLD) != 0 && op->numbers[0] != 0);
+
+    notify_key(kv, KV_EVENT_STRING, "set", key, version);
+    if (has_expiry)
+        notify_key(kv, KV_EVENT_GENERIC, "expire", key, version);
+}
+
+/* SET key value; expiry -> OK, or null if NX or XX prevents the write. With GET: the old value or
+ * null. */
+OP_DEFINE(SET, LEVEL(3), ACL(OP_WRITES), .name = "set", .types = OP_TYPE_STRING,
+          .flags = OP_DENYOOM, .arguments = { .keys = 1, .values = 1 }, .numbers = { OP_TIME },
+          .options = SET_NX | SET_XX | SET_GET | SET_KEEPTTL | KV_AT_TIME,
+          .rivals = { SET_NX | SET_XX, SET_KEEPTTL | KV_AT_TIME }, .get_option = SET_GET,
+          .apply = set, .cost = set_cost, .notify = set_notify);
+
+static void cas(struct kv *kv, const struct op_context *ctx)
 {
     struct kv_argument arguments[2]; /* key, value */
     struct found old;
@@ -65,6 +97,13 @@ void op_set_version(struct kv *kv, const struct op_context *ctx)
                                       .form = KV_FORM_VERSION,
                                       .number = (int64_t)kv->store->last_version });
 }
+
+/* RAFTKV.CAS key value; expiry, expected version (0: the key must be missing) -> the new
+ * version. */
+OP_DEFINE(CAS, LEVEL(3), ACL(OP_WRITES), .name = "cas", .flags = OP_DENYOOM,
+          .arguments = { .keys = 1, .values = 1 }, .numbers = { OP_TIME, OP_NATURAL },
+          .options = KV_AT_TIME, .rivals = { KV_AT_TIME }, .apply = cas, .cost = set_cost,
+          .notify = set_notify);
 
 /* Whether the key of any pair exists. */
 static bool any_exists(const struct kv *kv, const struct kv_op *op)
@@ -90,14 +129,14 @@ static uint32_t longest_value(const struct kv_op *op)
     return longest;
 }
 
-void op_set_many(struct kv *kv, const struct op_context *ctx)
+static void mset(struct kv *kv, const struct op_context *ctx)
 {
     struct kv_argument key, value;
     struct keys keys = { 0 };
 
     if (op_is_too_long(ctx, longest_value(ctx->op)))
         return;
-    if (op_has(ctx, KV_IF_ABSENT) && any_exists(kv, ctx->op)) {
+    if (op_has(ctx, MSET_NX) && any_exists(kv, ctx->op)) {
         op_reply_number(ctx, 0);
         return;
     }
@@ -106,32 +145,16 @@ void op_set_many(struct kv *kv, const struct op_context *ctx)
         struct place place = kv_find_place(kv, key.bytes, key.size);
         write_argument(kv, &place, &value, 0);
     }
-    if (op_has(ctx, KV_IF_ABSENT))
+    if (op_has(ctx, MSET_NX))
         op_reply_number(ctx, 1);
     else
         op_reply_plain(ctx, KV_REPLY_OK);
 }
 
-void op_delete(struct kv *kv, const struct op_context *ctx)
-{
-    struct kv_argument key;
-    struct found found;
-    struct keys keys = { 0 };
-    int64_t deleted = 0;
-
-    while (op_next_key(kv, ctx->op, 1, &keys, &key)) {
-        if (!(keys.count == 1 ? op_find_first(kv, ctx, &found) : op_find(kv, &key, &found)))
-            continue;
-        if (op_has(ctx, KV_WITH_OLD))
-            op_reply_value(ctx, &found.item);
-        op_remove(kv, &found.place);
-        deleted++;
-    }
-    if (!op_has(ctx, KV_WITH_OLD))
-        op_reply_number(ctx, deleted);
-    else if (deleted == 0)
-        op_reply_plain(ctx, KV_REPLY_NULL);
-}
+/* MSET (key value)… -> OK. With NX: 1, or 0 if one of the keys exists. */
+OP_DEFINE(MSET, LEVEL(3), ACL(OP_WRITES), .name = "mset", .flags = OP_DENYOOM,
+          .arguments = { .repeat = 2, .repeats_key = true }, .options = MSET_NX, .apply = mset,
+          .cost = set_cost, .event = { KV_EVENT_STRING, "set" });
 
 /* -- Writing a part ---------------------------------------------------------------------------- */
 
@@ -147,7 +170,7 @@ static void overwrite(struct kv *kv, const struct op_context *ctx, struct found 
         op_reply_number(ctx, op_write_part(kv, ctx, old, offset, bytes));
 }
 
-void op_append(struct kv *kv, const struct op_context *ctx)
+static void append(struct kv *kv, const struct op_context *ctx)
 {
     struct kv_argument arguments[2]; /* key, bytes */
     struct found old;
@@ -157,7 +180,18 @@ void op_append(struct kv *kv, const struct op_context *ctx)
     overwrite(kv, ctx, &old, old.item.value_size, &arguments[1]);
 }
 
-void op_set_range(struct kv *kv, const struct op_context *ctx)
+static void append_cost(const struct estimate *estimate)
+{
+    uint32_t added = estimate->second.size;
+    cost_rewrites(estimate, added, cost_value_size(estimate, &estimate->key) + added);
+}
+
+/* APPEND key bytes -> the new length of the string. */
+OP_DEFINE(APPEND, LEVEL(3), ACL(OP_WRITES), .name = "append", .types = OP_TYPE_STRING,
+          .flags = OP_DENYOOM, .arguments = { .keys = 1, .values = 1 }, .options = KV_IN_PARTS,
+          .apply = append, .cost = append_cost, .event = { KV_EVENT_STRING, "append" });
+
+static void setrange(struct kv *kv, const struct op_context *ctx)
 {
     struct kv_argument arguments[2]; /* key, bytes */
     struct found old;
@@ -170,6 +204,17 @@ void op_set_range(struct kv *kv, const struct op_context *ctx)
         overwrite(kv, ctx, &old, (uint64_t)ctx->op->numbers[0], &arguments[1]);
 }
 
+static void setrange_cost(const struct estimate *estimate)
+{
+    cost_extends(estimate, (uint64_t)estimate->op->numbers[0] + estimate->second.size);
+}
+
+/* SETRANGE key bytes; offset -> the new length of the string. Empty bytes change nothing. */
+OP_DEFINE(SETRANGE, LEVEL(3), ACL(OP_WRITES), .name = "setrange", .types = OP_TYPE_STRING,
+          .flags = OP_DENYOOM, .arguments = { .keys = 1, .values = 1 }, .numbers = { OP_NATURAL },
+          .options = KV_IN_PARTS, .apply = setrange, .cost = setrange_cost,
+          .event = { KV_EVENT_STRING, "setrange" });
+
 /* -- Reading ----------------------------------------------------------------------------------- */
 
 /* The value, if it is a string. */
@@ -181,7 +226,7 @@ static void tell_value(const struct op_context *ctx, bool is_there, const struct
         op_reply_plain(ctx, KV_REPLY_NULL);
 }
 
-void op_get(const struct kv *kv, const struct op_context *ctx)
+static void get(const struct kv *kv, const struct op_context *ctx)
 {
     struct found found;
 
@@ -189,7 +234,17 @@ void op_get(const struct kv *kv, const struct op_context *ctx)
     tell_value(ctx, is_there, &found);
 }
 
-void op_get_many(const struct kv *kv, const struct op_context *ctx)
+static void get_cost(const struct estimate *estimate)
+{
+    cost_replies(estimate, 2 * OP_REPLY_BYTES); /* version and time, or the array's header */
+    cost_replies_values(estimate);
+}
+
+/* GET key -> the string or null. */
+OP_DEFINE(GET, LEVEL(3), ACL(OP_READS), .name = "get", .types = OP_TYPE_STRING,
+          .arguments = { .keys = 1 }, .read = get, .cost = get_cost);
+
+static void mget(const struct kv *kv, const struct op_context *ctx)
 {
     struct kv_argument key;
     struct found found;
@@ -202,7 +257,17 @@ void op_get_many(const struct kv *kv, const struct op_context *ctx)
     }
 }
 
-void op_length(const struct kv *kv, const struct op_context *ctx)
+static uint64_t mget_quick_reply_bound(const struct kv *kv, const struct op_context *ctx)
+{
+    return (uint64_t)(ctx->op->count + 1) * (kv->store->value_size_max + OP_REPLY_BYTES);
+}
+
+/* MGET key… -> array of strings, with null for a key that is missing or has another type. */
+OP_DEFINE(MGET, LEVEL(3), ACL(OP_READS), .name = "mget", .flags = OP_LARGE_REPLY,
+          .arguments = { .repeat = 1, .repeats_key = true }, .read = mget, .cost = get_cost,
+          .quick_reply_bound = mget_quick_reply_bound);
+
+static void strlen_of(const struct kv *kv, const struct op_context *ctx)
 {
     struct found found;
 
@@ -210,39 +275,11 @@ void op_length(const struct kv *kv, const struct op_context *ctx)
     op_reply_number(ctx, found.item.value_size);
 }
 
-/* All strings are stored in the same way. The answers are what Redis would say of a number, a short
- * value and a long one. */
-#define SHORT_SIZE_MAX 44
+/* STRLEN key -> the length of the string; 0 if the key is missing. */
+OP_DEFINE(STRLEN, LEVEL(3), ACL(OP_METADATA), .name = "strlen", .types = OP_TYPE_STRING,
+          .arguments = { .keys = 1 }, .read = strlen_of, .cost = cost_small);
 
-static const char *encoding_of(const struct kv_item *item)
-{
-    int64_t number;
-
-    if (item->type == KV_TYPE_STREAM)
-        return "stream";
-    if (item->type != KV_TYPE_STRING)
-        return !item->is_large              ? "listpack"
-               : item->type == KV_TYPE_LIST ? "quicklist"
-               : item->type == KV_TYPE_ZSET ? "skiplist"
-                                            : "hashtable";
-    if (op_parse_number(item->value, item->value_size, &number))
-        return "int";
-    return item->value_size <= SHORT_SIZE_MAX ? "embstr" : "raw";
-}
-
-void op_encoding(const struct kv *kv, const struct op_context *ctx)
-{
-    struct found found;
-
-    if (!op_find_first(kv, ctx, &found)) {
-        op_reply_plain(ctx, KV_REPLY_NULL);
-        return;
-    }
-    const char *word = encoding_of(&found.item);
-    op_reply_bytes(ctx, (const uint8_t *)word, (uint32_t)strlen(word));
-}
-
-void op_get_range(const struct kv *kv, const struct op_context *ctx)
+static void getrange(const struct kv *kv, const struct op_context *ctx)
 {
     struct found found;
 
@@ -251,43 +288,12 @@ void op_get_range(const struct kv *kv, const struct op_context *ctx)
     op_reply_bytes(ctx, found.item.value + range.from, (uint32_t)range.size);
 }
 
-void op_exists(const struct kv *kv, const struct op_context *ctx)
-{
-    struct kv_argument key;
-    struct found found;
-    struct keys keys = { 0 };
-    int64_t there = 0;
+/* GETRANGE key; start, end (negative: from the end) -> those bytes of the string. */
+OP_DEFINE(GETRANGE, LEVEL(3), ACL(OP_READS), .name = "getrange", .types = OP_TYPE_STRING,
+          .arguments = { .keys = 1 }, .numbers = { OP_INTEGER, OP_INTEGER }, .read = getrange,
+          .cost = get_cost);
 
-    while (op_next_key(kv, ctx->op, 1, &keys, &key))
-        there += op_find(kv, &key, &found);
-    op_reply_number(ctx, there);
-}
-
-void op_type(const struct kv *kv, const struct op_context *ctx)
-{
-    static const char *const names[] = {
-        [KV_TYPE_STRING] = "string", [KV_TYPE_LIST] = "list", [KV_TYPE_SET] = "set",
-        [KV_TYPE_ZSET] = "zset",     [KV_TYPE_HASH] = "hash", [KV_TYPE_STREAM] = "stream",
-    };
-    struct found found;
-
-    op_reply_word(ctx, op_find_first(kv, ctx, &found) ? names[found.item.type] : "none");
-}
-
-void op_version(const struct kv *kv, const struct op_context *ctx)
-{
-    struct kv_argument key;
-    struct found found;
-    struct keys keys = { 0 };
-
-    op_reply_array(ctx, ctx->op->count);
-    while (op_next_key(kv, ctx->op, 1, &keys, &key)) {
-        (void)op_find(kv, &key, &found);
-        op_reply_number(ctx, (int64_t)found.item.version);
-    }
-}
-
-void op_get_version(const struct kv *kv, const struct op_context *ctx)
+static void getv(const struct kv *kv, const struct op_context *ctx)
 {
     struct found found;
 
@@ -301,18 +307,62 @@ void op_get_version(const struct kv *kv, const struct op_context *ctx)
     op_reply_number(ctx, op_left_ms(ctx, found.item.expires_ms));
 }
 
-void op_say(const struct kv *kv, const struct op_context *ctx)
-{
-    struct kv_argument said;
+/* RAFTKV.GETV key -> array: the string, its version, ms until it expires (-1: never). Null if the
+ * key is missing. */
+OP_DEFINE(GET_VERSION, LEVEL(3), ACL(OP_READS), .name = "getm", .types = OP_TYPE_STRING,
+          .arguments = { .keys = 1 }, .read = getv, .cost = get_cost);
 
-    (void)kv;
-    op_arguments(ctx, &said, 1);
-    const struct kv_reply reply = {
-        .type = op_has(ctx, KV_AS_WORD)    ? KV_REPLY_STATUS
-                : op_has(ctx, KV_AS_ERROR) ? KV_REPLY_ERROR_TEXT
-                                           : KV_REPLY_BYTES,
-        .bytes = said.bytes,
-        .size = said.size,
-    };
-    op_reply(ctx, &reply);
+/* -- Counters ---------------------------------------------------------------------------------- */
+
+static void write_sum(struct kv *kv, struct found *old, const struct sum *sum)
+{
+    const struct content content = { sum->text.bytes, sum->text.size, old->item.expires_ms };
+
+    op_write(kv, &old->place, &content);
 }
+
+static void incrby(struct kv *kv, const struct op_context *ctx)
+{
+    struct found old;
+    struct sum sum;
+
+    bool exists = op_find_first(kv, ctx, &old);
+    const struct kv_argument value = { old.item.value, old.item.value_size };
+    if (!sum_integer(ctx, exists ? &value : NULL, KV_NOT_A_NUMBER, &sum))
+        return;
+    write_sum(kv, &old, &sum);
+    op_reply_number(ctx, sum.number);
+}
+
+/* Numbers and their sums are short. A long value is not a number, and does not change. */
+static void incrby_cost(const struct estimate *estimate)
+{
+    estimate->cost->grown += estimate->key.size + COST_ITEM_BYTES + DECIMAL_PRINTED_MAX;
+    cost_writes_value(estimate, DECIMAL_PRINTED_MAX);
+    cost_replies(estimate, DECIMAL_PRINTED_MAX);
+}
+
+/* INCRBY key; increment -> the sum. */
+OP_DEFINE(INCRBY, LEVEL(3), ACL(OP_UPDATES), .name = "incrby", .types = OP_TYPE_STRING,
+          .flags = OP_DENYOOM, .arguments = { .keys = 1 }, .numbers = { OP_INTEGER },
+          .apply = incrby, .cost = incrby_cost, .event = { KV_EVENT_STRING, "incrby" });
+
+static void incrbyfloat(struct kv *kv, const struct op_context *ctx)
+{
+    struct kv_argument arguments[2]; /* key, decimal */
+    struct found old;
+    struct sum sum;
+
+    op_arguments(ctx, arguments, 2);
+    bool exists = op_find_first(kv, ctx, &old);
+    const struct kv_argument value = { old.item.value, old.item.value_size };
+    if (!sum_decimal(ctx, exists ? &value : NULL, &arguments[1], KV_NOT_A_DECIMAL, &sum))
+        return;
+    write_sum(kv, &old, &sum);
+    op_reply_bytes(ctx, sum.text.bytes, sum.text.size);
+}
+
+/* INCRBYFLOAT key increment -> the sum, as a string (kv/base/decimal.h). */
+OP_DEFINE(INCRBYFLOAT, LEVEL(3), ACL(OP_UPDATES), .name = "incrbyfloat", .types = OP_TYPE_STRING,
+          .flags = OP_DENYOOM, .arguments = { .keys = 1, .values = 1 }, .apply = incrbyfloat,
+          .cost = incrby_cost, .event = { KV_EVENT_STRING, "incrbyfloat" });

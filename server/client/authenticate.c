@@ -179,7 +179,7 @@ static bool is_guest(const struct tls *tls)
 
 /* Whether a client with this certificate is `default` without a password. Once there are users, a
  * guest's certificate never is: otherwise, disabling or deleting its user would give it all
- * permissions. Deleting the last user leaves `default` in the store (KV_KEEP_DEFAULT). */
+ * permissions. Deleting the last user leaves `default` in the store (DELUSER_KEEP_DEFAULT). */
 static bool is_open_to(const struct clients *clients, const struct tls *tls)
 {
     return clients_are_open(clients) && (clients->users.count == 0 || !is_guest(tls));

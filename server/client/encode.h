@@ -4,8 +4,7 @@
 
 #include <assert.h>
 
-#include "kv/op/op.h"
-#include "kv/record.h"
+#include "kv/kv.h"
 #include "server/base/steps.h"
 
 /* Less is copied in a few microseconds, and the budget of a turn limits how often. */
@@ -45,7 +44,8 @@ static inline size_t encode_record(const struct kv_record *record, uint8_t *byte
         return kv_record_encode(record, bytes);
     const struct kv_breath breath = breath_of(steps);
     const bool is_valid = kv_op_check(record->op, &breath);
-    assert(is_valid && record->op->opcode < KV_OP_GET); /* otherwise no node could decode it */
+    assert(is_valid &&
+           kv_opcode_is_logged(record->op->opcode)); /* otherwise no node could decode it */
     const size_t front = kv_record_encode_front(record, bytes);
     encode_long_op(record->op, bytes + front, steps);
     return front + record->value_size;

@@ -19,7 +19,7 @@
  * FORWARD_CODEC_END or an error. */
 #pragma once
 
-#include "kv/op/op.h"
+#include "kv/kv.h"
 #include "server/base/steps.h"
 #include "server/client/request.h"
 

@@ -163,7 +163,7 @@ static bool is_about_keys(const struct request *request)
 {
     if (request->type != REQUEST_OP)
         return request->type == REQUEST_SCRIPT || request->type == REQUEST_WAIT;
-    return request->op.opcode != KV_OP_LITERAL && request->op.opcode != KV_OP_WATCH;
+    return !kv_op_is_literal(&request->op) && request->op.opcode != KV_OP_WATCH;
 }
 
 /* Whether a request must wait for current ACL users: those that the node executes without the store

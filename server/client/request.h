@@ -13,7 +13,7 @@
 #include <stddef.h>
 #include <stdint.h>
 
-#include "kv/op/op.h"
+#include "kv/kv.h"
 
 enum request_type {
     REQUEST_OP, /* `op`, for the store */

@@ -14,7 +14,7 @@
  * KILL has no arguments, and is a REQUEST_SCRIPT: it is for the leader. */
 #pragma once
 
-#include "kv/op/op.h"
+#include "kv/kv.h"
 #include "server/client/request.h"
 
 enum script_opcode {

@@ -89,7 +89,7 @@ static const char *name_of(const struct kv_op *op)
 {
     if (op == NULL)
         return "set";
-    if (op->opcode == KV_OP_MULTI)
+    if (kv_op_is_multi(op))
         return "\"a transaction or script\"";
     const char *name = kv_opcode_name(kv_opcode_place(op->opcode));
     return name != NULL ? name : "other";

@@ -2,7 +2,6 @@
 #pragma once
 
 #include "kv/kv.h"
-#include "kv/op/op.h"
 #include "kv/store/notify.h"
 #include "raft/raft.h"
 #include "server/base/durations.h"

@@ -1,7 +1,7 @@
 /* Stored answers: the pieces of kv/op/op.h as bytes (server/client/forward_codec.h), without gaps. */
 #pragma once
 
-#include "kv/op/op.h"
+#include "kv/kv.h"
 #include "server/base/buffer.h"
 
 void answer_put(struct buffer *answer, const struct kv_reply *piece);

@@ -10,7 +10,7 @@
 
 #include <stdbool.h>
 
-#include "kv/op/op.h"
+#include "kv/kv.h"
 #include "server/base/buffer.h"
 #include "server/base/sha1.h"
 #include "server/script/budget.h"

@@ -11,7 +11,7 @@
 #include <string.h>
 
 #include "kv/base/bytes.h"
-#include "kv/op/op.h"
+#include "kv/kv.h"
 #include "tests/fuzz/fuzz.h"
 
 #define VALUE_MAX 4096 /* of values that a recipe can make */

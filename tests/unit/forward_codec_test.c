@@ -6,6 +6,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "kv/types/string.h"
 #include "server/base/endian.h"
 
 #define BYTES_MAX 4096
@@ -41,7 +42,7 @@ static const struct request requests[] = {
     { .may_be_held = true, .op = { KV_OP_DEL, ONE("k") } },
     { .acl_hash = 77, .op = { KV_OP_GET, ONE("k") } },
     { .acl_hash = 0x1122334455667788, .op = { KV_OP_GET, ONE("k") } },
-    { .op = { KV_OP_SET, KV_IF_ABSENT, 99, TWO("k", "v") } },
+    { .op = { KV_OP_SET, SET_NX, 99, TWO("k", "v") } },
     { .op = { KV_OP_DEL, TWO("k", "l") } },
     { .op = { KV_OP_INCRBY, .numbers = { -7 }, ONE("key") } },
     { .op = { KV_OP_GET, ONE("k") } },

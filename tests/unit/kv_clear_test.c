@@ -6,7 +6,7 @@
 #include <string.h>
 
 #include "kv/base/slab.h"
-#include "kv/op/op.h"
+#include "kv/kv.h"
 #include "tests/sim/rules/kv_result.h"
 #include "tests/unit/kv_counting_allocator.h"
 

@@ -1,5 +1,10 @@
 /* A small call costs little, however large its collection is, and whatever else the store has. That
  * costs are bounds of any call is in kv_twin_op_test.c. */
+#include "kv/types/keys.h"
+#include "kv/types/list.h"
+#include "kv/types/set.h"
+#include "kv/types/stream_group.h"
+#include "kv/types/zset.h"
 #include "tests/unit/kv_said.h"
 
 #define LITTLE 100000u /* far less than a long value, or all members */
@@ -46,19 +51,19 @@ static void check_little(const struct said *first, const struct said *said)
 
 static const struct said at_places[] = {
     ROW(LPOP, "l"),
-    ROW(LPOP, "l", { 0, 100 }, KV_TO_GIVEN | KV_AT_RIGHT),
-    ROW(LMPOP, "none l", { 0, 100 }, KV_TO_GIVEN),
-    ROW(LMOVE, "l l", .options = KV_AT_RIGHT),
+    ROW(LPOP, "l", { 0, 100 }, KV_WITH_COUNT | LIST_RIGHT),
+    ROW(LMPOP, "none l", { 0, 100 }, KV_WITH_COUNT),
+    ROW(LMOVE, "l l", .options = LIST_RIGHT),
     ROW(LINDEX, "l", { -2 }),
     ROW(LRANGE, "l", { 0, 99 }),
-    ROW(ZPOP, "z", { 0, 100 }, KV_TO_GIVEN),
+    ROW(ZPOP, "z", { 0, 100 }, KV_WITH_COUNT),
     ROW(HMGET, "h m1 m2"),
 };
 
 static const struct said by_chance[] = {
-    ROW(SPOP, "s", { 7, 100 }, KV_TO_GIVEN),
-    ROW(SRANDMEMBER, "s", { 7, -100 }, KV_TO_GIVEN),
-    ROW(HRANDFIELD, "h", { 7, 50 }, KV_TO_GIVEN | KV_WITH_VALUES),
+    ROW(SPOP, "s", { 7, 100 }, KV_WITH_COUNT),
+    ROW(SRANDMEMBER, "s", { 7, -100 }, KV_WITH_COUNT),
+    ROW(HRANDFIELD, "h", { 7, 50 }, KV_WITH_COUNT | KV_WITH_VALUES),
 };
 
 START_TEST(a_long_string_is_no_element)
@@ -71,7 +76,7 @@ START_TEST(a_long_string_is_no_element)
         check_little(NULL, &at_places[i]);
     for (int i = 0; i < LENGTH_OF(by_chance); i++)
         check_little(NULL, &by_chance[i]);
-    check_little(set, SAID(LPOP, "l", { 0, 100 }, KV_TO_GIVEN));
+    check_little(set, SAID(LPOP, "l", { 0, 100 }, KV_WITH_COUNT));
     check_little(set, SAID(HMGET, "h m1 m2"));
     check_little(SAID(LPUSH, "l *1000000"), SAID(MGET, "a b"));
 }
@@ -89,7 +94,7 @@ END_TEST
 /* The second element is long. */
 static const struct said reaching[] = {
     ROW(LPOP, "l"),
-    ROW(LPOP, "l", { 0, 2 }, KV_TO_GIVEN),
+    ROW(LPOP, "l", { 0, 2 }, KV_WITH_COUNT),
     ROW(LMOVE, "l m"),
     ROW(LINDEX, "l"),
     ROW(LRANGE, "l", { 0, 0 }),
@@ -124,8 +129,8 @@ END_TEST
 
 static const struct said ranges[] = {
     ROW(ZRANGESTORE, "d z '' ''", { 0, 9 }),
-    ROW(ZRANGESTORE, "d z [5 [7", { 0, -1 }, KV_BY_SCORE),
-    ROW(ZRANGE, "z [5 [7", { 0, -1 }, KV_BY_SCORE | KV_WITH_VALUES),
+    ROW(ZRANGESTORE, "d z [5 [7", { 0, -1 }, ZRANGE_BYSCORE),
+    ROW(ZRANGE, "z [5 [7", { 0, -1 }, ZRANGE_BYSCORE | KV_WITH_VALUES),
     ROW(LRANGE, "l", { MEMBERS - 10, -1 }),
 };
 
@@ -134,7 +139,7 @@ START_TEST(a_range_costs_what_it_has)
     fill();
     check_all_little(ranges, LENGTH_OF(ranges));
     RUN(ZADD, "z =7 *1000000"); /* it comes within the limit when the one before it goes */
-    (void)run_after(SAID(ZREM, "z m7"), SAID(ZRANGE, "z [7 [8", { 0, 1 }, KV_BY_SCORE));
+    (void)run_after(SAID(ZREM, "z m7"), SAID(ZRANGE, "z [7 [8", { 0, 1 }, ZRANGE_BYSCORE));
 }
 END_TEST
 
@@ -159,7 +164,7 @@ END_TEST
 START_TEST(a_search_with_a_length_costs_that)
 {
     fill();
-    check_all_little(SAID(LPOS, "l m2 #10", { 1, 0 }, KV_TO_GIVEN), 1);
+    check_all_little(SAID(LPOS, "l m2 #10", { 1, 0 }, KV_WITH_COUNT), 1);
 }
 END_TEST
 
@@ -206,8 +211,8 @@ END_TEST
 START_TEST(a_pop_is_charged_for_what_comes_to_its_key)
 {
     fill();
-    (void)run_after(SAID(RENAME, "l t"), SAID(LPOP, "t", { 0, MEMBERS }, KV_TO_GIVEN));
-    (void)run_after(SAID(COPY, "z t"), SAID(ZPOP, "t", { 0, MEMBERS }, KV_TO_GIVEN));
+    (void)run_after(SAID(RENAME, "l t"), SAID(LPOP, "t", { 0, MEMBERS }, KV_WITH_COUNT));
+    (void)run_after(SAID(COPY, "z t"), SAID(ZPOP, "t", { 0, MEMBERS }, COPY_DB));
 }
 END_TEST
 
@@ -273,7 +278,7 @@ bool __wrap_collection_remove(struct collection *collection, const struct kv_arg
 /* The stream x with the group g, which has read nothing. */
 static void fill_stream(void)
 {
-    RUN(XGROUP, "x g @0", { KV_GROUP_CREATE }, KV_MAKE_STREAM);
+    RUN(XGROUP, "x g @0", { KV_GROUP_CREATE }, XGROUP_MKSTREAM);
     for (uint32_t i = 0; i < MEMBERS; i++)
         RUN(XADD, "x '' '' f v");
 }
@@ -348,10 +353,10 @@ START_TEST(a_list_that_loses_many_is_built_anew)
     for (uint32_t i = 0; i < MEMBERS; i++) {
         const bool stays = count != 0 && (count > 0) == (i >= MEMBERS / 2);
         (void)snprintf(words, sizeof words, i % 1000 == 0 ? "l *%u x" : "l m%u x", i);
-        RUN(LPUSH, words, .options = KV_AT_RIGHT);
+        RUN(LPUSH, words, .options = LIST_RIGHT);
         words[0] = 'k';
         words[strlen(words) - (stays ? 0 : 2)] = '\0';
-        RUN(LPUSH, words, .options = KV_AT_RIGHT);
+        RUN(LPUSH, words, .options = LIST_RIGHT);
     }
     RUN(COPY, "l copy");
     removals = 0;
@@ -361,7 +366,7 @@ START_TEST(a_list_that_loses_many_is_built_anew)
     ck_assert(op_find(kv, &(struct kv_argument){ (const uint8_t *)"k", 1 }, &expected));
     ck_assert_uint_eq(item_value_hash(&kv->items, *got.place.link),
                       item_value_hash(&kv->items, *expected.place.link));
-    ck_assert_int_eq(RUN(LPOS, "copy x", { 1, 0 }, KV_TO_GIVEN).first.number, MEMBERS);
+    ck_assert_int_eq(RUN(LPOS, "copy x", { 1, 0 }, KV_WITH_COUNT).first.number, MEMBERS);
 }
 END_TEST
 

@@ -7,7 +7,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "kv/op/op.h"
+#include "kv/kv.h"
 #include "tests/unit/kv_counting_allocator.h"
 #include "tests/unit/slow.h"
 

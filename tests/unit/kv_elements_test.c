@@ -6,8 +6,11 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "kv/kv.h"
+#include "kv/op/opened.h"
 #include "kv/op/work.h"
 #include "kv/store/state.h"
+#include "kv/types/set.h"
 #include "tests/unit/kv_counting_allocator.h"
 
 static const uint8_t hash_key[KV_HASH_KEY_SIZE] = "sixteen byte key";
@@ -107,7 +110,7 @@ START_TEST(each_member_has_the_same_chance)
     uint32_t found[100] = { 0 }, first[100] = { 0 };
     add_members(kv, 0, members);
     for (int64_t i = 0; i < DRAWS; i++) {
-        op(kv, KV_OP_SRANDMEMBER, NULL, NULL, (int64_t[]){ i, wanted }, KV_TO_GIVEN, &heard);
+        op(kv, KV_OP_SRANDMEMBER, NULL, NULL, (int64_t[]){ i, wanted }, KV_WITH_COUNT, &heard);
         ck_assert_uint_eq(heard.count, wanted);
         uint32_t seen[100] = { 0 };
         for (uint32_t n = 0; n < wanted; n++) {
@@ -135,7 +138,7 @@ START_TEST(popping_takes_each_member_once)
     uint32_t seen[1000] = { 0 }, left = 1000;
     add_members(kv, 0, left);
     for (int64_t i = 1; left > 0; i++) {
-        op(kv, KV_OP_SPOP, NULL, NULL, (int64_t[]){ i, i }, KV_TO_GIVEN, &heard);
+        op(kv, KV_OP_SPOP, NULL, NULL, (int64_t[]){ i, i }, KV_WITH_COUNT, &heard);
         ck_assert_uint_eq(heard.count, i < left ? (uint32_t)i : left);
         left -= heard.count;
         for (uint32_t n = 0; n < heard.count; n++)
@@ -468,7 +471,7 @@ START_TEST(a_log_means_the_same_for_ever)
         op(kv, pinned[_i].opcode, name, is_set ? NULL : &value, no_numbers, 0, &heard);
     }
     if (is_set)
-        op(kv, KV_OP_SPOP, NULL, NULL, (int64_t[]){ 7, pinned[_i].popped }, KV_TO_GIVEN, &heard);
+        op(kv, KV_OP_SPOP, NULL, NULL, (int64_t[]){ 7, pinned[_i].popped }, KV_WITH_COUNT, &heard);
     ck_assert_msg(kv_digest(kv) == pinned[_i].digest, "%016" PRIx64, kv_digest(kv));
     close_kv(kv, &counting);
 }

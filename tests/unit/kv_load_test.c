@@ -4,6 +4,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 
+#include "kv/kv.h"
 #include "kv/store/state.h"
 #include "tests/sim/rules/kv_result.h"
 #include "tests/unit/forked.h"

@@ -7,7 +7,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "kv/op/op.h"
+#include "kv/kv.h"
 #include "kv/overlay/overlay.h"
 #include "tests/unit/kv_counting_allocator.h"
 #include "tests/unit/kv_op_text.h"
@@ -160,7 +160,7 @@ START_TEST(copies_go_with_a_large_database)
     add(KV_OP_LPUSH, "big", 10000, 100);
     const uint64_t alone = stats_of(kv).store_bytes;
     for (int i = 0; i < 2000; i++)
-        run("COPY big copy%d ; 1 TO_GIVEN", i);
+        run("COPY big copy%d ; 1 COPY_DB", i);
     run("SWAPDB ; 1 2");
     ck_assert_uint_gt(stats_of(kv).store_bytes, 2000 * UINT64_C(1000000));
     run("2 FLUSHDB");

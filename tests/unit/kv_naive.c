@@ -3,6 +3,8 @@
 #include <assert.h>
 #include <stdlib.h>
 
+#include "kv/types/lcs.h"
+
 /* -- Fields ------------------------------------------------------------------------------------- */
 
 /* The low bits of a sum, as a number of the field. */

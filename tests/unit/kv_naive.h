@@ -3,6 +3,7 @@
 #pragma once
 
 #include "kv/types/bitfield.h"
+#include "kv/types/lcs.h"
 #include "tests/unit/kv_twin_op.h"
 
 /* What a field becomes that is `was` now. False: it is left as it is. */

@@ -7,12 +7,24 @@
 #include <string.h>
 
 #include "kv/base/bytes.h"
+#include "kv/types/bitmap.h"
+#include "kv/types/expire.h"
+#include "kv/types/hash.h"
+#include "kv/types/keys.h"
+#include "kv/types/list.h"
+#include "kv/types/scan.h"
+#include "kv/types/string.h"
+#include "kv/types/zset.h"
 
 #define NAME(opcode) \
     { \
 #opcode, KV_OP_##opcode \
     }
 #define OPTION(option) \
+    { \
+#option, option \
+    }
+#define SHARED(option) \
     { \
 #option, KV_##option \
     }
@@ -65,11 +77,15 @@ static const struct {
     const char *name;
     uint16_t option;
 } options[] = {
-    OPTION(IF_ABSENT),   OPTION(IF_PRESENT),  OPTION(IF_LATER),    OPTION(IF_EARLIER),
-    OPTION(WITH_OLD),    OPTION(KEEP_EXPIRY), OPTION(AT_FROM_NOW), OPTION(AT_UNIX),
-    OPTION(AT_NEVER),    OPTION(IN_SECONDS),  OPTION(IN_BITS),     OPTION(TO_GIVEN),
-    OPTION(NO_STRINGS),  OPTION(AS_WORD),     OPTION(AS_ERROR),    OPTION(ONLY_NAMES),
-    OPTION(ONLY_VALUES), OPTION(WITH_VALUES), OPTION(ADD_SCORE),
+    OPTION(SET_NX),       OPTION(SET_XX),         OPTION(SET_GET),       OPTION(SET_KEEPTTL),
+    OPTION(MSET_NX),      OPTION(DEL_GET),        OPTION(RENAME_NX),     OPTION(COPY_NX),
+    OPTION(COPY_DB),      OPTION(EXPIRE_NX),      OPTION(EXPIRE_XX),     OPTION(EXPIRE_GT),
+    OPTION(EXPIRE_LT),    OPTION(TTL_SECONDS),    OPTION(BITMAP_BIT),    OPTION(BITPOS_END),
+    OPTION(SCAN_NO_TYPE), OPTION(LITERAL_STATUS), OPTION(LITERAL_ERROR), OPTION(HSET_NX),
+    OPTION(HSET_OK),      OPTION(HGETALL_KEYS),   OPTION(HGETALL_VALS),  OPTION(ZADD_NX),
+    OPTION(ZADD_XX),      OPTION(ZADD_GT),        OPTION(ZADD_LT),       OPTION(ZADD_INCR),
+    OPTION(LPUSH_XX),     SHARED(AT_FROM_NOW),    SHARED(AT_UNIX),       SHARED(AT_NEVER),
+    SHARED(WITH_COUNT),   SHARED(WITH_VALUES),
 };
 
 #define LENGTH_OF(array) (sizeof(array) / sizeof((array)[0]))

@@ -12,7 +12,7 @@
 #include <stdbool.h>
 #include <stdint.h>
 
-#include "kv/op/op.h"
+#include "kv/kv.h"
 
 #define CALL_TEXT_SIZE_MAX 4096
 #define CALL_TEXT_VALUE_MAX 100

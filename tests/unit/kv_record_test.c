@@ -1,4 +1,4 @@
-#include "kv/record.h"
+#include "kv/kv.h"
 #include "tests/unit/forked.h"
 
 #include <check.h>

@@ -9,8 +9,10 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "kv/op/context.h"
+#include "kv/kv.h"
+#include "kv/op/cost.h"
 #include "kv/types/bitfield.h"
+#include "kv/types/list.h"
 #include "tests/unit/kv_counting_allocator.h"
 
 #define LENGTH_OF(array) ((int)(sizeof(array) / sizeof((array)[0])))
@@ -160,7 +162,7 @@ static inline void fill(void)
 
     for (uint32_t i = 0; i < MEMBERS; i++) {
         (void)snprintf(words, sizeof words, "l m%u", i);
-        RUN(LPUSH, words, .options = KV_AT_RIGHT);
+        RUN(LPUSH, words, .options = LIST_RIGHT);
         words[0] = 's';
         RUN(SADD, words);
         (void)snprintf(words, sizeof words, "z =%u m%u", i, i);

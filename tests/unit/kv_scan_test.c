@@ -4,7 +4,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "kv/op/op.h"
+#include "kv/kv.h"
 #include "tests/sim/rules/kv_result.h"
 #include "tests/unit/kv_counting_allocator.h"
 

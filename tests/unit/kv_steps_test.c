@@ -3,6 +3,10 @@
  * finds a loop that counts no steps. */
 #include <time.h>
 
+#include "kv/types/bitmap.h"
+#include "kv/types/set.h"
+#include "kv/types/stream.h"
+#include "kv/types/stream_group.h"
 #include "tests/unit/kv_said.h"
 
 #define BREATH_STEPS 64
@@ -66,7 +70,7 @@ static void open_large(void)
     RUN(SADD, "S {30000 m%");
     RUN(HSET, "H {30000 m% v");
     RUN(ZADD, "Z {30000 =% m%");
-    RUN(XGROUP, "X g @0", { KV_GROUP_CREATE }, KV_MAKE_STREAM);
+    RUN(XGROUP, "X g @0", { KV_GROUP_CREATE }, XGROUP_MKSTREAM);
     RUN(XGROUP, "X many @0", { KV_GROUP_CREATE });
     for (uint32_t i = 1; i <= 30000; i++) {
         (void)snprintf(words, sizeof words, "X @%u '' f v", i);
@@ -85,12 +89,12 @@ static const struct said rows[] = {
     ROW(HDEL, "h {30000 m%"),
     ROW(SADD, "s {30000 n%"),
     ROW(SREM, "s {30000 m%"),
-    ROW(SPOP, "s", { 7, 20000 }, KV_TO_GIVEN),
+    ROW(SPOP, "s", { 7, 20000 }, KV_WITH_COUNT),
     ROW(SSTORE, "d s S", { KV_SETS_UNITE }),
     ROW(SSTORE, "d s S", { KV_SETS_INTERSECT }),
     ROW(SSTORE, "d {30000 none", { KV_SETS_UNITE }),
     ROW(LPUSH, "l {30000 n%"),
-    ROW(LPOP, "l", { 0, 30000 }, KV_TO_GIVEN),
+    ROW(LPOP, "l", { 0, 30000 }, KV_WITH_COUNT),
     ROW(LMPOP, "{30000 none"),
     ROW(LINSERT, "l m0 new"),
     ROW(LREM, "l x", { 0 }),
@@ -98,13 +102,13 @@ static const struct said rows[] = {
     ROW(LTRIM, "l", { 10, 20 }),
     ROW(ZADD, "z {30000 =7 m%"),
     ROW(ZREM, "z {30000 m%"),
-    ROW(ZPOP, "z", { 0, 29900 }, KV_TO_GIVEN),
+    ROW(ZPOP, "z", { 0, 29900 }, KV_WITH_COUNT),
     ROW(ZMPOP, "{30000 none"),
     ROW(ZREMRANGE, "z '' ''", { 10, -500 }),
     ROW(ZRANGESTORE, "d z '' ''", { 0, -1 }),
     ROW(ZSTORE, "d '' z =1 s =2", { KV_SETS_UNITE }),
     ROW(ZSTORE, "d '' s =1", { KV_SETS_UNITE }), /* with equal scores */
-    ROW(XTRIM, "x ''", { 10 }, KV_TO_GIVEN),
+    ROW(XTRIM, "x ''", { 10 }, XTRIM_MAXLEN),
     ROW(XDEL, "x {10000 @%"),
     ROW(XGROUP, "x g me", { KV_GROUP_DELETE_CONSUMER }),
     ROW(XGROUP, "x many ''", { KV_GROUP_DESTROY }),
@@ -121,19 +125,19 @@ static const struct said rows[] = {
     ROW(BITFIELD_RO, "b {30000 ?%"),
     ROW(HMGET, "h {30000 m%"),
     ROW(HGETALL, "h"),
-    ROW(HRANDFIELD, "h", { 7, -30000 }, KV_TO_GIVEN),
+    ROW(HRANDFIELD, "h", { 7, -30000 }, KV_WITH_COUNT),
     ROW(HSCAN, "h", { 0, 30000 }),
     ROW(SMISMEMBER, "s {30000 m%"),
     ROW(SMEMBERS, "s"),
-    ROW(SRANDMEMBER, "s", { 7, 30000 }, KV_TO_GIVEN),
+    ROW(SRANDMEMBER, "s", { 7, 30000 }, KV_WITH_COUNT),
     ROW(SSCAN, "s", { 0, 30000 }),
     ROW(SCOMBINE, "s S", { KV_SETS_SUBTRACT }),
     ROW(SINTERCARD, "s S"),
     ROW(LRANGE, "l", { 0, -1 }),
-    ROW(LPOS, "l x", { 1, 0 }, KV_TO_GIVEN),
+    ROW(LPOS, "l x", { 1, 0 }, KV_WITH_COUNT),
     ROW(ZMSCORE, "z {30000 m%"),
     ROW(ZRANGE, "z '' ''", { 0, -1 }, KV_WITH_VALUES),
-    ROW(ZRANDMEMBER, "z", { 7, 30000 }, KV_TO_GIVEN),
+    ROW(ZRANDMEMBER, "z", { 7, 30000 }, KV_WITH_COUNT),
     ROW(ZSCAN, "z", { 0, 30000 }),
     ROW(ZCOMBINE, "z =1 s =1", { KV_SETS_INTERSECT }),
     ROW(ZINTERCARD, "z s"),

@@ -8,6 +8,8 @@
 #include "kv/base/bytes.h"
 #include "kv/collection/stream_layout.h"
 #include "kv/kv.h"
+#include "kv/types/stream.h"
+#include "kv/types/stream_group.h"
 #include "tests/unit/kv_counting_allocator.h"
 
 #define BYTES(text) \
@@ -74,7 +76,7 @@ static struct kv_op make(enum kv_opcode opcode, const struct kv_argument *argume
     static uint8_t bytes[(2u << 20) + 4096];
     struct kv_op op = {
         .opcode = opcode,
-        .options = opcode == KV_OP_XTRIM ? KV_TO_GIVEN : 0,
+        .options = opcode == KV_OP_XTRIM ? XTRIM_MAXLEN : 0,
         .value_max = sizeof bytes,
         .numbers = { numbers[0], numbers[1] },
         .count = count,

@@ -8,7 +8,6 @@
 
 #include "kv/base/siphash.h"
 #include "kv/kv.h"
-#include "kv/op/op.h"
 #include "tests/sim/rules/kv_result.h"
 
 #define TWIN_KEYS 400

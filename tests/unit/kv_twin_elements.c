@@ -5,6 +5,8 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "kv/types/hash.h"
+#include "kv/types/set.h"
 #include "tests/unit/kv_twin_seen.h"
 
 /* The collection of the first key, and another one. */
@@ -50,14 +52,14 @@ static void put(struct seen *seen, uint32_t step)
         if (step == 2)
             element.value = seen->arguments[i + 1];
         bool is_there = twin_find(&list, &element.name) < list.count;
-        if (is_there && (step == 1 || has(seen, KV_IF_ABSENT)))
+        if (is_there && (step == 1 || has(seen, HSET_NX)))
             continue;
         added += !twin_put_element(seen->twin, &list, &element);
         has_changed = true;
     }
     if (has_changed)
         write_list(seen);
-    if (has(seen, KV_AS_WORD))
+    if (has(seen, HSET_OK))
         say(seen->heard, KV_REPLY_OK);
     else
         say_number(seen->heard, added);
@@ -120,11 +122,11 @@ static uint32_t below(uint32_t count, uint64_t *random)
 
 static void pop(struct seen *seen)
 {
-    int64_t wanted = has(seen, KV_TO_GIVEN) ? seen->op->numbers[1] : 1;
+    int64_t wanted = has(seen, KV_WITH_COUNT) ? seen->op->numbers[1] : 1;
     uint64_t random = (uint64_t)seen->op->numbers[0];
     uint32_t left = wanted < list.count ? list.count - (uint32_t)wanted : 0;
     bool has_changed = left < list.count;
-    if (has(seen, KV_TO_GIVEN))
+    if (has(seen, KV_WITH_COUNT))
         say_array(seen->heard, list.count - left);
     else if (list.count == 0)
         say(seen->heard, KV_REPLY_NULL);
@@ -197,7 +199,7 @@ static void combine(const struct seen *seen, uint32_t first, enum kv_set_combina
 
 static void say_all(const struct seen *seen, const struct twin_list *elements)
 {
-    bool has_names = !has(seen, KV_ONLY_VALUES), has_values = !has(seen, KV_ONLY_NAMES);
+    bool has_names = !has(seen, HGETALL_VALS), has_values = !has(seen, HGETALL_KEYS);
     bool is_map = elements->type == KV_TYPE_HASH && has_names && has_values;
     heard_tell(seen->heard, &(struct kv_reply){ .type = is_map ? KV_REPLY_MAP : KV_REPLY_ARRAY,
                                                 .number = elements->count });

@@ -3,6 +3,7 @@
 #include <string.h>
 
 #include "kv/base/bytes.h"
+#include "kv/types/stream_group.h"
 #include "tests/unit/kv_twin_streams.h"
 
 /* The first bytes of the names of elements. */
@@ -256,7 +257,7 @@ static void change_group(const struct seen *seen)
     uint64_t list[3];
     int64_t answer = 0;
     const bool has_group = read_group(name, &group);
-    if (seen->item == NULL && !has(seen, KV_MAKE_STREAM)) {
+    if (seen->item == NULL && !has(seen, XGROUP_MKSTREAM)) {
         say_error(seen->heard, KV_NO_STREAM);
         return;
     }
@@ -367,10 +368,10 @@ static void read_one(const struct seen *seen, uint32_t n, bool is_told)
             if (!is_again)
                 note_read(&group, &ids[i]);
             const uint64_t given[] = { list[0], now, is_again ? pending[2] + 1 : 1 };
-            if (is_again || !has(seen, KV_NO_PENDING))
+            if (is_again || !has(seen, XREADGROUP_NOACK))
                 write_pending(&group, &ids[i], given);
         }
-        if (!is_again && count > 0 && !has(seen, KV_NO_PENDING))
+        if (!is_again && count > 0 && !has(seen, XREADGROUP_NOACK))
             list[2] = now + 1;
         if (!is_again)
             write_group(name, &group);
@@ -441,10 +442,10 @@ static void claim_one(const struct seen *seen, const struct id *id)
         return;
     }
     if (is_pending ? (int64_t)(now_of(seen) - pending[1]) < seen->op->numbers[0]
-                   : !has(seen, KV_FORCE))
+                   : !has(seen, XCLAIM_FORCE))
         return;
     const uint64_t times =
-        claim.times_1 > 0 ? claim.times_1 - 1 : pending[2] + !has(seen, KV_ONLY_IDS);
+        claim.times_1 > 0 ? claim.times_1 - 1 : pending[2] + !has(seen, XCLAIM_JUSTID);
     write_pending(&claim.group, id, (uint64_t[]){ claim.consumer[0], claim.since, times });
     claim.claimed[claim.claims++] = *id;
 }
@@ -456,7 +457,7 @@ static void end_claim(const struct seen *seen)
     write_consumer(&claim.group, &seen->arguments[2], claim.consumer);
     say_array(seen->heard, claim.claims);
     for (uint32_t i = 0; i < claim.claims; i++)
-        if (has(seen, KV_ONLY_IDS))
+        if (has(seen, XCLAIM_JUSTID))
             say_id(seen, &claim.claimed[i]);
         else
             say_entry(seen, find_entry(&claim.claimed[i]));

@@ -2,6 +2,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "kv/types/list.h"
 #include "tests/unit/kv_twin_seen.h"
 
 static struct twin_list list;
@@ -60,9 +61,9 @@ static void push(const struct seen *seen)
     uint64_t expires_ms;
     if (any_too_long(seen, 1) || !twin_expires_later(seen, &expires_ms))
         return;
-    if (!is_new || !has(seen, KV_IF_PRESENT)) {
+    if (!is_new || !has(seen, LPUSH_XX)) {
         for (uint32_t i = 1; i < seen->op->count; i++)
-            insert(has(seen, KV_AT_RIGHT) ? list.count : 0, &seen->arguments[i]);
+            insert(has(seen, LIST_RIGHT) ? list.count : 0, &seen->arguments[i]);
         write_list(seen, seen->key);
         if (is_new)
             seen->twin->items[seen->key].expires_ms = expires_ms;
@@ -72,13 +73,13 @@ static void push(const struct seen *seen)
 
 static void pop(const struct seen *seen, int key)
 {
-    int64_t wanted = has(seen, KV_TO_GIVEN) ? seen->op->numbers[1] : 1;
-    if (has(seen, KV_TO_GIVEN))
+    int64_t wanted = has(seen, KV_WITH_COUNT) ? seen->op->numbers[1] : 1;
+    if (has(seen, KV_WITH_COUNT))
         say_array(seen->heard, wanted < list.count ? (uint32_t)wanted : list.count);
     if (wanted == 0 || list.count == 0)
         return;
     for (; wanted > 0 && list.count > 0; wanted--) {
-        uint32_t place = has(seen, KV_AT_RIGHT) ? list.count - 1 : 0;
+        uint32_t place = has(seen, LIST_RIGHT) ? list.count - 1 : 0;
         say_element(seen, place);
         twin_splice(&list, place, 1, NULL);
     }
@@ -107,7 +108,7 @@ static void move(const struct seen *seen)
         say(seen->heard, KV_REPLY_NULL);
         return;
     }
-    uint32_t place = has(seen, KV_AT_RIGHT) ? list.count - 1 : 0;
+    uint32_t place = has(seen, LIST_RIGHT) ? list.count - 1 : 0;
     struct kv_argument moved = list.elements[place].name;
     say_element(seen, place);
     uint8_t *bytes = (uint8_t *)malloc(moved.size + 1);
@@ -118,7 +119,7 @@ static void move(const struct seen *seen)
         write_list(seen, seen->key);
         twin_read_list(twin_alive(seen->twin, to), KV_TYPE_LIST, &list);
     }
-    insert(has(seen, KV_TO_RIGHT) ? list.count : 0, &moved);
+    insert(has(seen, LMOVE_TO_RIGHT) ? list.count : 0, &moved);
     write_list(seen, to);
     free(bytes);
 }
@@ -146,7 +147,7 @@ static void insert_beside(const struct seen *seen)
         say_number(seen->heard, list.count == 0 ? 0 : -1);
         return;
     }
-    insert(place + has(seen, KV_AT_RIGHT), &seen->arguments[2]);
+    insert(place + has(seen, LINSERT_AFTER), &seen->arguments[2]);
     write_list(seen, seen->key);
     say_number(seen->heard, list.count);
 }
@@ -195,7 +196,7 @@ static void find(const struct seen *seen)
 {
     static uint32_t places[TWIN_ELEMENTS_MAX];
     int64_t rank = seen->op->numbers[0], count = 0, most = 0;
-    int64_t wanted = has(seen, KV_TO_GIVEN) ? seen->op->numbers[1] : 1;
+    int64_t wanted = has(seen, KV_WITH_COUNT) ? seen->op->numbers[1] : 1;
     if (seen->op->count == 3)
         memcpy(&most, seen->arguments[2].bytes, 8);
     for (uint32_t n = 0; n < list.count && ((uint64_t)n < (uint64_t)most || most == 0); n++) {
@@ -207,7 +208,7 @@ static void find(const struct seen *seen)
     int64_t found = count > first ? count - first : 0;
     if (wanted > 0 && found > wanted)
         found = wanted;
-    if (has(seen, KV_TO_GIVEN))
+    if (has(seen, KV_WITH_COUNT))
         say_array(seen->heard, (uint32_t)found);
     else if (found == 0)
         say(seen->heard, KV_REPLY_NULL);
@@ -227,7 +228,7 @@ bool twin_call_lists(struct seen *seen)
         return push(seen), true;
     case KV_OP_LPOP:
         if (list.count == 0)
-            say(seen->heard, has(seen, KV_TO_GIVEN) ? KV_REPLY_NULL_ARRAY : KV_REPLY_NULL);
+            say(seen->heard, has(seen, KV_WITH_COUNT) ? KV_REPLY_NULL_ARRAY : KV_REPLY_NULL);
         else
             pop(seen, seen->key);
         return true;

@@ -8,6 +8,12 @@
 #include <string.h>
 
 #include "kv/base/bytes.h"
+#include "kv/types/bitmap.h"
+#include "kv/types/expire.h"
+#include "kv/types/keys.h"
+#include "kv/types/lcs.h"
+#include "kv/types/stream_group.h"
+#include "kv/types/string.h"
 #include "tests/unit/kv_naive.h"
 
 /* Wide enough for any sum of times. */
@@ -101,18 +107,18 @@ static void set(struct seen *seen)
     wide expires_ms;
     if (too_long(seen, value->size) || !when_later(seen, &expires_ms))
         return;
-    bool is_refused = has(seen, seen->item != NULL ? KV_IF_ABSENT : KV_IF_PRESENT);
-    if (has(seen, KV_WITH_OLD))
+    bool is_refused = has(seen, seen->item != NULL ? SET_NX : SET_XX);
+    if (has(seen, SET_GET))
         say_value(seen->heard, seen->item);
     else if (is_refused)
         say(seen->heard, KV_REPLY_NULL);
     if (is_refused)
         return;
-    if (has(seen, KV_KEEP_EXPIRY) && seen->item != NULL)
+    if (has(seen, SET_KEEPTTL) && seen->item != NULL)
         expires_ms = seen->item->expires_ms;
     twin_put(seen->twin, seen->key, value->bytes, value->size,
              dead_or_later(seen->twin, expires_ms));
-    if (!has(seen, KV_WITH_OLD))
+    if (!has(seen, SET_GET))
         heard_tell(seen->heard, &(struct kv_reply){ .type = KV_REPLY_OK,
                                                     .number = (int64_t)seen->twin->last_version });
 }
@@ -127,14 +133,14 @@ static void set_many(struct seen *seen)
         }
     for (uint32_t i = 0; i < seen->op->count; i += 2)
         exists = exists || twin_alive(seen->twin, key_at(seen, i)) != NULL;
-    if (has(seen, KV_IF_ABSENT) && exists) {
+    if (has(seen, MSET_NX) && exists) {
         say_number(seen->heard, 0);
         return;
     }
     for (uint32_t i = 0; i < seen->op->count; i += 2)
         twin_put(seen->twin, key_at(seen, i), seen->arguments[i + 1].bytes,
                  seen->arguments[i + 1].size, 0);
-    if (has(seen, KV_IF_ABSENT))
+    if (has(seen, MSET_NX))
         say_number(seen->heard, 1);
     else
         say(seen->heard, KV_REPLY_OK);
@@ -143,14 +149,14 @@ static void set_many(struct seen *seen)
 static void delete_keys(struct seen *seen)
 {
     int64_t deleted = 0;
-    if (has(seen, KV_WITH_OLD))
+    if (has(seen, DEL_GET))
         say_value(seen->heard, seen->item);
     for (uint32_t i = 0; i < seen->op->count; i++)
         if (twin_alive(seen->twin, key_at(seen, i)) != NULL) {
             twin_forget(seen->twin, key_at(seen, i));
             deleted++;
         }
-    if (!has(seen, KV_WITH_OLD))
+    if (!has(seen, DEL_GET))
         say_number(seen->heard, deleted);
 }
 
@@ -341,9 +347,9 @@ static void expire(struct seen *seen)
     if (may) {
         bool expires = seen->item->expires_ms != 0;
         old = expires ? (wide)seen->item->expires_ms : (wide)UINT64_MAX;
-        may = !(has(seen, KV_IF_ABSENT) && expires) && !(has(seen, KV_IF_PRESENT) && !expires) &&
-              !(has(seen, KV_IF_LATER) && expires_ms <= old) &&
-              !(has(seen, KV_IF_EARLIER) && expires_ms >= old);
+        may = !(has(seen, EXPIRE_NX) && expires) && !(has(seen, EXPIRE_XX) && !expires) &&
+              !(has(seen, EXPIRE_GT) && expires_ms <= old) &&
+              !(has(seen, EXPIRE_LT) && expires_ms >= old);
     }
     say_number(seen->heard, may);
     if (may && expires_ms <= (wide)seen->twin->clock_ms)
@@ -383,8 +389,8 @@ static void rename_key(struct seen *seen)
         say_error(seen->heard, KV_NO_KEY);
         return;
     }
-    bool may = !(has(seen, KV_IF_ABSENT) && twin_alive(seen->twin, to) != NULL);
-    if (has(seen, KV_IF_ABSENT))
+    bool may = !(has(seen, RENAME_NX) && twin_alive(seen->twin, to) != NULL);
+    if (has(seen, RENAME_NX))
         say_number(seen->heard, may);
     else
         say(seen->heard, KV_REPLY_OK);
@@ -398,11 +404,11 @@ static void rename_key(struct seen *seen)
 static void copy_to(struct seen *seen, bool is_move)
 {
     int64_t own = seen->op->database,
-            to = has(seen, KV_TO_GIVEN) || is_move ? seen->op->numbers[0] : own;
+            to = has(seen, COPY_DB) || is_move ? seen->op->numbers[0] : own;
     int key = key_at(seen, 1);
     twin_use(seen->twin, (uint32_t)to);
     bool may = seen->item != NULL &&
-               !((is_move || has(seen, KV_IF_ABSENT)) && twin_alive(seen->twin, key) != NULL);
+               !((is_move || has(seen, COPY_NX)) && twin_alive(seen->twin, key) != NULL);
     if (may)
         twin_copy(seen->twin, key, seen->item, seen->item->expires_ms);
     twin_use(seen->twin, (uint32_t)own);
@@ -484,7 +490,7 @@ static bool range(const struct seen *seen, int64_t size, bool is_strict, int64_t
 
 static bool bits(const struct seen *seen, bool is_strict, int64_t *from, int64_t *to)
 {
-    if (has(seen, KV_IN_BITS))
+    if (has(seen, BITMAP_BIT))
         return range(seen, seen->size * 8, is_strict, from, to);
     if (!range(seen, seen->size, is_strict, from, to))
         return false;
@@ -518,7 +524,7 @@ static void find_bit(struct seen *seen)
     bool is_range = bits(seen, false, &from, &to);
     while (is_range && from <= to && bit(seen, from) != wanted)
         from++;
-    bool is_found = is_range && (from <= to || (!wanted && !has(seen, KV_TO_GIVEN)));
+    bool is_found = is_range && (from <= to || (!wanted && !has(seen, BITPOS_END)));
     say_number(seen->heard, is_found ? from : -1);
 }
 
@@ -537,7 +543,7 @@ static void expiry(struct seen *seen)
         ms = (wide)seen->item->expires_ms + seen->twin->unix_ms;
     if (ms > INT64_MAX)
         ms = INT64_MAX;
-    if (ms >= 0 && has(seen, KV_IN_SECONDS))
+    if (ms >= 0 && has(seen, TTL_SECONDS))
         ms = (ms + 500) / 1000;
     say_number(seen->heard, (int64_t)ms);
 }
@@ -884,7 +890,7 @@ static bool has_wrong_type(const struct seen *seen)
     bool needs_old = opcode == KV_OP_SET || opcode == KV_OP_DEL;
     bool is_of_one = opcode == KV_OP_LMPOP || opcode == KV_OP_ZMPOP; /* that exists */
     bool needs_first = opcode == KV_OP_SMOVE || opcode == KV_OP_LMOVE;
-    if (needs_old && !has(seen, KV_WITH_OLD))
+    if (needs_old && !has(seen, SET_GET))
         return false;
     for (uint32_t i = 0; *types != '\0' && i < seen->op->count; i++) {
         char type = *types;

@@ -2,7 +2,7 @@
  * simplest way that there is. It knows all but those that look for keys, whose order is the store's own. */
 #pragma once
 
-#include "kv/op/op.h"
+#include "kv/kv.h"
 #include "tests/unit/kv_twin.h"
 
 /* All answers, one after the other: a listener's context. */

@@ -6,6 +6,8 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "kv/kv.h"
+#include "kv/store/notify.h"
 #include "kv/store/state.h"
 #include "tests/sim/rules/kv_result.h"
 #include "tests/unit/kv_counting_allocator.h"

@@ -60,7 +60,7 @@ static uint32_t chosen(uint32_t i, bool may_repeat, uint64_t *random)
 
 static void say_some(const struct seen *seen)
 {
-    const bool has_count = has(seen, KV_TO_GIVEN), with_values = has(seen, KV_WITH_VALUES);
+    const bool has_count = has(seen, KV_WITH_COUNT), with_values = has(seen, KV_WITH_VALUES);
     const int64_t wanted = has_count ? seen->op->numbers[1] : 1;
     uint64_t random = mix((uint64_t)seen->op->numbers[0]);
     int64_t told = wanted < 0 ? -wanted : wanted < list.count ? wanted : list.count;

@@ -2,6 +2,8 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "kv/types/set.h"
+#include "kv/types/zset.h"
 #include "tests/unit/kv_twin_seen.h"
 
 static struct twin_list set, result;
@@ -105,18 +107,18 @@ static void add(const struct seen *seen)
         bool exists = at < set.count;
         double old = exists ? twin_score_of(&set.elements[at]) : 0,
                score = score_in(&seen->arguments[i]);
-        if (has(seen, KV_ADD_SCORE))
+        if (has(seen, ZADD_INCR))
             score += old;
-        if (score != score && !has(seen, KV_IF_ABSENT)) {
+        if (score != score && !has(seen, ZADD_NX)) {
             say_error(seen->heard, KV_NOT_A_SCORE);
             return;
         }
-        bool is_refused = has(seen, exists ? KV_IF_ABSENT : KV_IF_PRESENT) ||
-                          (exists && has(seen, KV_IF_LATER) && score <= old) ||
-                          (exists && has(seen, KV_IF_EARLIER) && score >= old);
-        if (has(seen, KV_ADD_SCORE) && is_refused)
+        bool is_refused = has(seen, exists ? ZADD_NX : ZADD_XX) ||
+                          (exists && has(seen, ZADD_GT) && score <= old) ||
+                          (exists && has(seen, ZADD_LT) && score >= old);
+        if (has(seen, ZADD_INCR) && is_refused)
             say(seen->heard, KV_REPLY_NULL);
-        else if (has(seen, KV_ADD_SCORE))
+        else if (has(seen, ZADD_INCR))
             twin_say_score(seen, score);
         if (is_refused || (exists && old == score))
             continue;
@@ -128,8 +130,8 @@ static void add(const struct seen *seen)
         write_set(seen, seen->key, &set, true);
     if (changed > 0 && is_new)
         seen->twin->items[seen->key].expires_ms = expires_ms;
-    if (!has(seen, KV_ADD_SCORE))
-        say_number(seen->heard, has(seen, KV_COUNT_CHANGED) ? changed : added);
+    if (!has(seen, ZADD_INCR))
+        say_number(seen->heard, has(seen, ZADD_CH) ? changed : added);
 }
 
 /* -- Ranges ------------------------------------------------------------------------------------- */
@@ -160,7 +162,7 @@ static bool is_beyond(const struct seen *seen, const struct twin_element *member
 {
     int order;
     bool is_open = false;
-    if (has(seen, KV_BY_SCORE)) {
+    if (has(seen, ZRANGE_BYSCORE)) {
         double score = twin_score_of(member), limit = score_in(bound);
         order = (score > limit) - (score < limit);
         is_open = bound->bytes[8] != 0;
@@ -175,7 +177,7 @@ static uint32_t collect(const struct seen *seen, uint32_t *places)
 {
     const struct kv_argument *bounds = &seen->arguments[seen->op->count - 2];
     int64_t from = seen->op->numbers[0], to = seen->op->numbers[1], rank = 0;
-    bool is_down = has(seen, KV_AT_RIGHT), is_by_rank = !has(seen, KV_BY_SCORE | KV_BY_NAME);
+    bool is_down = has(seen, ZRANGE_REV), is_by_rank = !has(seen, ZRANGE_BYSCORE | ZRANGE_BYLEX);
     uint32_t count = 0;
     if (is_by_rank) {
         from += from < 0 ? set.count : 0;
@@ -233,7 +235,7 @@ static void pop(const struct seen *seen, int key, int64_t wanted, enum kv_reply_
     if (wanted == 0 || set.count == 0)
         return;
     for (; wanted > 0 && set.count > 0; wanted--) {
-        uint32_t i = has(seen, KV_AT_RIGHT) ? set.count - 1 : 0;
+        uint32_t i = has(seen, ZPOP_MAX) ? set.count - 1 : 0;
         if (type != KV_REPLY_OK)
             say_count(seen, type, 2);
         say_member(seen, &set.elements[i], true);
@@ -244,7 +246,7 @@ static void pop(const struct seen *seen, int key, int64_t wanted, enum kv_reply_
 
 static void pop_one(const struct seen *seen)
 {
-    bool has_count = has(seen, KV_TO_GIVEN);
+    bool has_count = has(seen, KV_WITH_COUNT);
     int64_t wanted = has_count ? seen->op->numbers[1] : 1;
     int64_t size = wanted < set.count ? wanted : set.count;
     say_count(seen, has_count ? KV_REPLY_PAIRS : KV_REPLY_ARRAY, has_count ? size : 2 * size);
@@ -253,12 +255,12 @@ static void pop_one(const struct seen *seen)
 
 static void pop_any(const struct seen *seen)
 {
-    int64_t wanted = has(seen, KV_TO_GIVEN) ? seen->op->numbers[1] : 1;
+    int64_t wanted = has(seen, KV_WITH_COUNT) ? seen->op->numbers[1] : 1;
     for (uint32_t i = 0; i < seen->op->count; i++) {
         twin_read_list(twin_alive(seen->twin, key_at(seen, i)), KV_TYPE_ZSET, &set);
         if (set.count == 0)
             continue;
-        bool has_count = has(seen, KV_TO_GIVEN);
+        bool has_count = has(seen, KV_WITH_COUNT);
         say_array(seen->heard, has_count ? 2 : 3);
         say_bytes(seen->heard, KV_REPLY_BYTES, seen->arguments[i].bytes, seen->arguments[i].size);
         if (has_count)
@@ -373,7 +375,7 @@ static void get(const struct seen *seen)
         if (i == set.count)
             say(seen->heard, KV_REPLY_NULL);
         else if (seen->op->opcode == KV_OP_ZRANK)
-            say_number(seen->heard, has(seen, KV_AT_RIGHT) ? set.count - 1 - i : i);
+            say_number(seen->heard, has(seen, ZRANK_REV) ? set.count - 1 - i : i);
         else
             twin_say_score(seen, twin_score_of(&set.elements[i]));
     }

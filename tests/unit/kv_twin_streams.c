@@ -2,6 +2,7 @@
 #include <string.h>
 
 #include "kv/base/bytes.h"
+#include "kv/types/stream.h"
 #include "tests/unit/kv_twin_streams.h"
 
 struct twin_list stream;
@@ -145,7 +146,7 @@ static uint32_t trim(const struct seen *seen, const struct kv_argument *least)
         const struct id id = id_at(i),
                         wanted = least->size > 0 ? id_of(least) : (struct id){ 0, 0 };
         bool is_old =
-            has(seen, KV_TO_GIVEN) ? stream.count - i > kept : compare_ids(&id, &wanted) < 0;
+            has(seen, XTRIM_MAXLEN) ? stream.count - i > kept : compare_ids(&id, &wanted) < 0;
         removed += is_old && (most == 0 || removed < most);
     }
     if (removed == 0)
@@ -243,7 +244,7 @@ static void add(const struct seen *seen)
     const struct id last = last_id();
     uint8_t value[100000], *at = value;
     struct id id;
-    if (seen->item == NULL && has(seen, KV_IF_PRESENT)) {
+    if (seen->item == NULL && has(seen, XADD_NOMKSTREAM)) {
         say(seen->heard, KV_REPLY_NULL);
         return;
     }
@@ -310,12 +311,12 @@ static void set_last(const struct seen *seen)
         say_error(seen->heard, KV_ID_BELOW_LAST);
     } else if (compare_ids(&id, &deleted) < 0) {
         say_error(seen->heard, KV_ID_BELOW_DELETED);
-    } else if (has(seen, KV_TO_GIVEN) && added < count) {
+    } else if (has(seen, XSETID_ENTRIESADDED) && added < count) {
         say_error(seen->heard, KV_FEWER_THAN_THERE_ARE);
     } else {
         head[LAST_MS] = id.ms;
         head[LAST_SEQ] = id.seq;
-        if (has(seen, KV_TO_GIVEN))
+        if (has(seen, XSETID_ENTRIESADDED))
             head[REMOVED] = added - count;
         if (seen->arguments[2].size > 0) {
             head[DELETED_MS] = id_of(&seen->arguments[2]).ms;
@@ -399,7 +400,7 @@ static void say_span(const struct seen *seen, const struct span *span)
 static void say_range(const struct seen *seen)
 {
     const struct span span = { id_of(&seen->arguments[1]), id_of(&seen->arguments[2]),
-                               seen->op->numbers[0], has(seen, KV_AT_RIGHT) };
+                               seen->op->numbers[0], has(seen, XRANGE_REV) };
     if (seen->item != NULL && span.most == 0)
         say(seen->heard, KV_REPLY_NULL_ARRAY);
     else
@@ -467,7 +468,7 @@ static void read_streams(const struct seen *seen)
                       seen->arguments[i].size);
             say_span(seen, &span);
         }
-        if (told == 0 && has(seen, KV_OR_IDS))
+        if (told == 0 && has(seen, XREAD_OR_IDS))
             say_ids(seen);
         else if (told == 0)
             say(seen->heard, KV_REPLY_NULL_ARRAY);

@@ -162,7 +162,7 @@ START_TEST(the_last_user_leaves_the_default_one_behind)
     const char *const left[] = { "", "bob: off -@all ", "default: on nopass ~* &* +@all " };
 
     for (int i = 0; i < 3; i++) {
-        struct kv_op op = { .opcode = KV_OP_ACL_DELUSER, .options = KV_KEEP_DEFAULT };
+        struct kv_op op = { .opcode = KV_OP_ACL_DELUSER, .options = DELUSER_KEEP_DEFAULT };
         struct heard heard = { 0 };
         kv_op_add(&op, (const uint8_t *)names[i], (uint32_t)strlen(names[i]));
         ck_assert(kv_op_is_valid(&op));

@@ -1,7 +1,12 @@
 /* Work and answers are bounded by the store in which a call is carried out (kv/op/work.h). That the work
  * does not depend on the past of a store is in kv_twin_op_test.c. */
+#include "kv/kv.h"
 #include "kv/op/work.h"
 #include "kv/overlay/overlay.h"
+#include "kv/types/bitmap.h"
+#include "kv/types/list.h"
+#include "kv/types/set.h"
+#include "kv/types/stream_group.h"
 #include "tests/unit/kv_said.h"
 
 static void set_limits(bool is_level_5, uint64_t reply_max)
@@ -53,7 +58,7 @@ static void fill_all(void)
     fill();
     RUN(SET, "b *1000000");
     RUN(LPUSH, "e *1000000");
-    RUN(XGROUP, "x g @0", { KV_GROUP_CREATE }, KV_MAKE_STREAM);
+    RUN(XGROUP, "x g @0", { KV_GROUP_CREATE }, XGROUP_MKSTREAM);
     for (uint32_t i = 0; i < 2000; i++)
         RUN(XADD, "x '' '' f *100");
     RUN(XREADGROUP, "x '' g me", { 1000 });
@@ -95,7 +100,7 @@ static const struct said priced[] = {
     ROW(LMOVE, "e e"),
     ROW(LINSERT, "l m19999 new"),
     ROW(LREM, "l m19999", { 1 }),
-    ROW(SPOP, "s", { 7, 100 }, KV_TO_GIVEN),
+    ROW(SPOP, "s", { 7, 100 }, KV_WITH_COUNT),
     ROW(SSTORE, "d s", { KV_SETS_UNITE }),
     ROW(ZSTORE, "d '' z =1", { KV_SETS_UNITE }),
     ROW(ZRANGESTORE, "d z '' ''", { 0, -1 }),
@@ -110,7 +115,7 @@ static const struct said short_ones[] = {
     ROW(SET, "k v"),
     ROW(APPEND, "b more", .options = KV_IN_PARTS),
     ROW(LPUSH, "l first"),
-    ROW(LMOVE, "l l", .options = KV_AT_RIGHT | KV_TO_RIGHT),
+    ROW(LMOVE, "l l", .options = LIST_RIGHT | LMOVE_TO_RIGHT),
     ROW(LPOP, "l"),
     ROW(SPOP, "s"),
     ROW(RENAME, "h h2"),
@@ -231,15 +236,15 @@ static const struct said long_answers[] = {
     ROW(MGET, "b"),
     ROW(HMGET, "h {10000 m1"),
     ROW(HGETALL, "h"),
-    ROW(HRANDFIELD, "h", { 7, -10000 }, KV_TO_GIVEN),
+    ROW(HRANDFIELD, "h", { 7, -10000 }, KV_WITH_COUNT),
     ROW(SMEMBERS, "s"),
-    ROW(SRANDMEMBER, "s", { 7, 10000 }, KV_TO_GIVEN),
+    ROW(SRANDMEMBER, "s", { 7, 10000 }, KV_WITH_COUNT),
     ROW(SCOMBINE, "s", { KV_SETS_UNITE }),
     ROW(LRANGE, "l", { 0, -1 }),
     ROW(LRANGE, "e", { 0, 0 }),
-    ROW(LPOS, "same x", { 1, 0 }, KV_TO_GIVEN),
+    ROW(LPOS, "same x", { 1, 0 }, KV_WITH_COUNT),
     ROW(ZRANGE, "z '' ''", { 0, -1 }),
-    ROW(ZRANDMEMBER, "z", { 7, -10000 }, KV_TO_GIVEN),
+    ROW(ZRANDMEMBER, "z", { 7, -10000 }, KV_WITH_COUNT),
     ROW(ZCOMBINE, "z =1", { KV_SETS_UNITE }),
     ROW(XRANGE, "x @0 @99999", { -1 }),
     ROW(XREAD, "x @0"),
@@ -257,10 +262,10 @@ START_TEST(a_long_answer_is_refused_as_a_whole)
         set_limits(true, 50 * ANSWER_MAX);
         check_done(&long_answers[i]);
     }
-    check_refused(SAID(SRANDMEMBER, "s", { 7, -INT64_MAX }, KV_TO_GIVEN), KV_BOUND_REPLY);
+    check_refused(SAID(SRANDMEMBER, "s", { 7, -INT64_MAX }, KV_WITH_COUNT), KV_BOUND_REPLY);
     set_limits(true, ANSWER_MAX);
     check_done(SAID(LRANGE, "l", { 0, 99 }));
-    check_done(SAID(LPOS, "l m7", { 1, 0 }, KV_TO_GIVEN));
+    check_done(SAID(LPOS, "l m7", { 1, 0 }, KV_WITH_COUNT));
     check_done(SAID(GET, "b")); /* one value has any length */
 }
 END_TEST
@@ -352,7 +357,7 @@ START_TEST(a_change_has_its_effect_whatever_its_answer_is)
     RUN(XADD, "x @1 '' f *1000000");
     RUN(XGROUP, "x g @0", { KV_GROUP_CREATE });
     set_limits(true, ANSWER_MAX);
-    const struct heard heard = RUN(XCLAIM, "x g me !24 {1000 @1", .options = KV_FORCE);
+    const struct heard heard = RUN(XCLAIM, "x g me !24 {1000 @1", .options = XCLAIM_FORCE);
     ck_assert(heard.first.number == 1000 && is_refusal(&heard.last, KV_BOUND_REPLY));
     ck_assert_uint_lt(heard.size, 2 * LONG_SIZE);
     ck_assert_int_eq(RUN(XPENDING, "x g @0 @9", { 1 }).last.number, 1001); /* times delivered */

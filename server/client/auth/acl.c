@@ -48,16 +48,13 @@ static bool has_word(const struct acl *rights, const char *wanted)
     return false;
 }
 
-#define READS 1u
-#define WRITES 2u
-
 /* What a word about keys allows. `pattern`: set to its pattern. */
 static uint32_t access_of(const char *word, const char **pattern)
 {
     const bool is_plain = *word == '~';
 
     *pattern = word + (is_plain ? 1 : 3);
-    return is_plain ? READS | WRITES : word[1] == 'R' ? READS : WRITES;
+    return is_plain ? OP_UPDATES : word[1] == 'R' ? OP_READS : OP_WRITES;
 }
 
 /* What all words with this very pattern allow together: "%R~a* %W~a*" is "~a*". */
@@ -79,7 +76,7 @@ static bool is_about(const char *rule, const struct command *command,
                      const struct kv_argument *first)
 {
     const size_t size = strlen(command->name);
-    const char *model = *rule == '-' ? command_model(command) : NULL;
+    const char *model = *rule == '-' ? command->acl_model : NULL;
 
     if (model != NULL && strcmp(rule + 1, model) == 0)
         return true;
@@ -121,9 +118,9 @@ static bool depends_on_argument(const struct acl *rights, const struct command *
 static void look_up_commands(struct acl *rights)
 {
     /* Stands for what the text protocol alone has: member, transfer, snapshot. */
-    static const struct command operating = { .name = "(operating)",
-                                              .words = "",
-                                              .group = "server" };
+    static const struct command operating = {
+        .name = "(operating)", .words = "", .flags = COMMAND_ADMIN, .group = "server"
+    };
     uint32_t at = 0;
 
     for (size_t i = 0; command_at(i) != NULL; i++) {
@@ -394,11 +391,11 @@ const char *acl_check_command(const struct command *command, const struct comman
 {
     static const char front[] = "NOPERM this user has no permissions to run the '";
     const struct acl *rights = input->rights;
-    const size_t i = (size_t)(command - command_at(0));
-    const uint64_t bit = UINT64_C(1) << i % 64;
 
     if (rights == NULL || rights->may_all || (command->flags & COMMAND_NO_AUTH) != 0)
         return NULL;
+    const size_t i = command_number(command);
+    const uint64_t bit = UINT64_C(1) << i % 64;
     if ((rights->by_argument[i / 64] & bit) != 0 && input->count > 1
             ? may_run(rights, command, &input->arguments[1])
             : (rights->allowed[i / 64] & bit) != 0)
@@ -418,7 +415,7 @@ const char *acl_check_command(const struct command *command, const struct comman
 static bool may_run_named(const struct acl *rights, const char *name)
 {
     const struct kv_argument argument = { (const uint8_t *)name, (uint32_t)strlen(name) };
-    const size_t i = (size_t)(command_find(&argument) - command_at(0));
+    const size_t i = command_number(command_find(&argument));
 
     return (rights->allowed[i / 64] >> i % 64 & 1) != 0;
 }
@@ -455,12 +452,12 @@ static bool may_touch(const struct acl *rights, const struct kv_argument *key, u
 
 static bool may_read_all(const struct acl *rights)
 {
-    return (access_to(rights, "*") & READS) != 0;
+    return (access_to(rights, "*") & OP_READS) != 0;
 }
 
 bool acl_may_read(const struct acl *rights, const struct kv_argument *key)
 {
-    return rights == NULL || rights->may_all || may_touch(rights, key, READS);
+    return rights == NULL || rights->may_all || may_touch(rights, key, OP_READS);
 }
 
 bool acl_may_subscribe(const struct acl *rights, const struct kv_argument *channel, bool is_pattern)
@@ -479,76 +476,20 @@ bool acl_may_subscribe(const struct acl *rights, const struct kv_argument *chann
     return false;
 }
 
-/* What a call does to its i-th key, as Redis sees it: whether its answer tells the value, or what
- * depends on it, and whether it changes the key. 0: it tells only a size or a type. */
+/* What the user needs for argument `i` of the op, which is a key: OP_READS, OP_WRITES or both. 0: either. */
 static uint32_t access_by(const struct kv_op *op, uint32_t i)
 {
-    switch (op->opcode) {
-    case KV_OP_EXISTS:
-    case KV_OP_STRLEN:
-    case KV_OP_TYPE:
-    case KV_OP_MEMORY_USAGE:
-    case KV_OP_OBJECT_ENCODING:
-    case KV_OP_WATCH:
-    case KV_OP_HEXISTS:
-    case KV_OP_HLEN:
-    case KV_OP_HSTRLEN:
-    case KV_OP_LLEN:
-    case KV_OP_SCARD:
-    case KV_OP_SISMEMBER:
-    case KV_OP_XLEN:
-    case KV_OP_ZCARD:
-        return 0;
-    case KV_OP_XREADGROUP:
-        return READS;
-    case KV_OP_INCRBY:
-    case KV_OP_INCRBYFLOAT:
-    case KV_OP_BITFIELD:
-    case KV_OP_GETEX:
-    case KV_OP_HINCRBY:
-    case KV_OP_HINCRBYFLOAT:
-    case KV_OP_LMPOP:
-    case KV_OP_LPOP:
-    case KV_OP_MOVE:
-    case KV_OP_SETBIT:
-    case KV_OP_SPOP:
-    case KV_OP_ZMPOP:
-    case KV_OP_ZPOP:
-        return READS | WRITES;
-    case KV_OP_SET:
-    case KV_OP_DEL:
-        return WRITES | ((op->options & KV_WITH_OLD) != 0 ? READS : 0);
-    case KV_OP_BITOP:
-    case KV_OP_SSTORE:
-    case KV_OP_ZRANGESTORE:
-    case KV_OP_ZSTORE:
-        return i == 0 ? WRITES : READS;
-    case KV_OP_COPY:
-        return i == 0 ? READS : WRITES;
-    case KV_OP_RENAME:
-    case KV_OP_LMOVE:
-    case KV_OP_SMOVE:
-        return i == 0 ? READS | WRITES : WRITES;
-    default:
-        return op->opcode < KV_OP_GET ? WRITES : READS;
-    }
-}
+    const struct kv_op_def *def = kv_op_def(op->opcode);
+    const uint32_t access = i > 0 && def->acl[1] != 0 ? def->acl[1] : def->acl[0];
 
-/* Where the call that a command makes does not say all that Redis asks for. */
-static uint32_t more_access_by(const struct command *command)
-{
-    if (command->opcode == KV_OP_GETEX) /* without options, GETEX makes a GET */
-        return WRITES;
-    if (command->opcode == KV_OP_ZADD && (command->options & KV_ADD_SCORE) != 0) /* ZINCRBY */
-        return READS;
-    return 0;
+    return (access & OP_UPDATES) | ((op->options & def->get_option) != 0 ? OP_READS : 0);
 }
 
 /* EVAL: the source, then as many keys as the first number says. */
 static bool may_run_on_keys(const struct acl *rights, const struct kv_op *script,
                             struct kv_argument *key, struct steps *steps)
 {
-    const uint32_t access = (script->options & SCRIPT_READS_ONLY) != 0 ? READS : READS | WRITES;
+    const uint32_t access = (script->options & SCRIPT_READS_ONLY) != 0 ? OP_READS : OP_UPDATES;
     size_t offset = 0;
 
     (void)kv_op_next(script, &offset, key);
@@ -572,7 +513,7 @@ static const char *narrow(const struct acl *rights, struct command_scratch *scra
     if (scratch->op.count == 0)
         command_add(scratch, &any);
     while ((word = acl_next_rule(rights, "~%", &at)) != NULL) {
-        if ((access_of(word, &pattern) & READS) == 0)
+        if ((access_of(word, &pattern) & OP_READS) == 0)
             continue;
         command_add(scratch,
                     &(struct kv_argument){ (const uint8_t *)pattern, (uint32_t)strlen(pattern) });
@@ -595,20 +536,19 @@ const char *acl_check_op(const struct acl *rights, const struct command *command
     *argument = (struct kv_argument){ (const uint8_t *)"*", 1 };
     if (request->type == REQUEST_SCRIPT)
         return may_run_on_keys(rights, op, argument, scratch->steps) ? NULL : no_key;
-    if (op->opcode == KV_OP_PUBLISH) {
+    const uint32_t needed = kv_op_def(op->opcode)->acl[0];
+    if (needed == OP_ON_CHANNEL) {
         (void)kv_op_next(op, &offset, argument);
         return acl_may_subscribe(rights, argument, false) ? NULL : acl_no_channel;
     }
-    if (op->opcode == KV_OP_FLUSHDB || op->opcode == KV_OP_SWAPDB)
-        return access_to(rights, "*") == (READS | WRITES) ? NULL : no_key;
-    if (op->opcode == KV_OP_RANDOMKEY)
-        return may_read_all(rights) ? NULL : no_key;
-    if (op->opcode == KV_OP_SCAN || op->opcode == KV_OP_KEYS)
+    if ((needed & OP_ON_ALL_KEYS) != 0)
+        return (needed & OP_UPDATES & ~access_to(rights, "*")) == 0 ? NULL : no_key;
+    if (needed == OP_LISTS_KEYS)
         return may_read_all(rights) ? NULL : narrow(rights, scratch, request);
     for (uint32_t i = 0; kv_op_next(op, &offset, argument); i++) {
         (void)steps_piece(scratch->steps, argument->size + rights->size);
         if (kv_op_has_key_at(op, i) &&
-            (!may_touch(rights, argument, access_by(op, i) | more_access_by(command)) ||
+            (!may_touch(rights, argument, access_by(op, i) | command->acl_access) ||
              (kv_is_changes(argument) && !may_read_all(rights)))) /* it names all keys */
             return no_key;
     }
@@ -618,19 +558,9 @@ const char *acl_check_op(const struct acl *rights, const struct command *command
 /* The command of Redis that a call of the text protocol stands for. */
 static const char *name_of_call(enum kv_opcode opcode)
 {
-    switch (opcode) {
-    case KV_OP_SET:
-        return "set";
-    case KV_OP_CAS:
+    if (opcode == KV_OP_CAS)
         return "raftkv.cas";
-    case KV_OP_DEL:
-        return "del";
-    case KV_OP_GET:
-        return "get";
-    default:
-        assert(opcode == KV_OP_GET_VERSION);
-        return "raftkv.getv";
-    }
+    return opcode == KV_OP_GET_VERSION ? "raftkv.getv" : kv_op_def(opcode)->name;
 }
 
 /* NULL, or the command that the user may not run. */

@@ -30,10 +30,8 @@ static const char *category_of(const struct command *command)
                                              { "sorted-set", "sortedset" },
                                              { "server", "" } };
 
-    if (has_word(" asking command readonly readwrite sentinel wait waitaof ", command->name))
-        return "connection";
-    if (has_word(" dbsize flushall flushdb swapdb ", command->name))
-        return "keyspace";
+    if (command->acl_category != NULL)
+        return command->acl_category;
     for (size_t i = 0; i < sizeof others / sizeof others[0]; i++)
         if (strcmp(command->group, others[i][0]) == 0)
             return others[i][1];
@@ -137,24 +135,12 @@ bool command_subcommand_at(const char *name, size_t i, struct kv_argument *subco
 
 /* -- Categories -------------------------------------------------------------------------------- */
 
-const char *command_model(const struct command *command)
-{
-    static const char *const models[][2] = { { "raftkv.cas", "set" },
-                                             { "raftkv.getv", "get" },
-                                             { "raftkv.status", "info" } };
-
-    for (size_t i = 0; i < sizeof models / sizeof models[0]; i++)
-        if (strcmp(command->name, models[i][0]) == 0)
-            return models[i][1];
-    return NULL;
-}
-
 static bool is_admin(const struct command *command, const struct kv_argument *subcommand)
 {
     const struct container *container = find_container(command->name);
 
     return container != NULL ? is_one_of(subcommand, container->admin)
-                             : has_word(" (operating) role ", command->name);
+                             : (command->flags & COMMAND_ADMIN) != 0;
 }
 
 static bool reads(const struct command *command, const struct kv_argument *subcommand)
@@ -190,10 +176,9 @@ bool command_is_in(const struct command *command, const struct kv_argument *subc
     if (strcmp(category, "admin") == 0)
         return is_admin(command, subcommand);
     if (strcmp(category, "dangerous") == 0)
-        return is_admin(command, subcommand) ||
-               has_word(" flushall flushdb info keys raftkv.status swapdb ", command->name);
-    if (strcmp(category, "string") == 0 && has_word(" raftkv.cas raftkv.getv ", command->name))
-        return true;
+        return is_admin(command, subcommand) || (command->flags & COMMAND_DANGEROUS) != 0;
+    if (strcmp(category, "raftkv") == 0)
+        return strcmp(command->group, "raftkv") == 0;
     return strcmp(category, category_of(command)) == 0;
 }
 

@@ -8,8 +8,6 @@ extern const char *const command_categories[];
 /* Whether the command, with this subcommand, is in a category. `subcommand` NULL: any, or none. */
 bool command_is_in(const struct command *command, const struct kv_argument *subcommand,
                    const char *category);
-/* For a command that only we have: the name of the one of Redis whose work it does; else NULL. */
-const char *command_model(const struct command *command);
 /* Whether the command with this name has subcommands, here or in Redis 7.0; and this one. */
 bool command_has_subcommands(const char *name);
 bool command_has_subcommand(const char *name, const struct kv_argument *subcommand);

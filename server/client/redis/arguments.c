@@ -5,6 +5,7 @@
 #include <string.h>
 
 #include "kv/base/glob.h"
+#include "kv/types/pubsub.h"
 #include "server/client/encode.h"
 
 #define SCRATCH_SIZE_MIN 4096

@@ -1,21 +1,18 @@
-/* Redis's commands. One table is the source of requests, COMMAND, the checks of arguments and the
- * list in the manual.
+/* Redis's commands. Their rows (commands/) are the one source of requests, of COMMAND, of the checks of
+ * arguments and of the list in the manual.
  *
  * A command is handled by the session (HELLO, MULTI, …: session.h), or turned into a request for
- * the node, mostly a call to the store (kv/op/op.h). Commands that are not supported have no row,
- * and are refused as unknown. The manual explains why.
+ * the node, mostly an op for the store (kv/op/op.h). It is refused until the cluster has the feature
+ * level of that op. Commands that are not supported have no row, and are refused as unknown.
  *
- * To add a command, add a row in `commands`, in the order of names. Its words describe the
- * arguments (syntax.h). If they cannot describe everything, the row also names a function
- * (keys.c). If the command needs no store, the row names the function that answers it
- * (session.h). A command is refused until the cluster has the feature level of its opcode. */
+ * docs/internals/recipes.md says how to add a command. */
 #pragma once
 
 #include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 
-#include "kv/op/op.h"
+#include "kv/kv.h"
 #include "server/base/steps.h"
 #include "server/client/redis/syntax.h"
 #include "server/client/request.h"
@@ -32,7 +29,9 @@
 #define COMMAND_MOVABLE 0x40u   /* an argument says how many keys follow */
 #define COMMAND_BLOCKING 0x400u /* waits until there is something to take */
 /* Internal flags. */
-#define COMMAND_PLAIN 0x80u       /* GET, SET, DEL: with one key, their words need not be parsed */
+#define COMMAND_PAST_TIME 0x80u   /* its expiry may be 0 or negative */
+#define COMMAND_ADMIN 0x800u      /* in the ACL categories @admin and @dangerous */
+#define COMMAND_DANGEROUS 0x1000u /* in @dangerous */
 #define COMMAND_AT_ONCE 0x100u    /* not queued between MULTI and EXEC */
 #define COMMAND_SUBSCRIBER 0x200u /* allowed to subscribers in RESP 2 */
 
@@ -95,6 +94,15 @@ struct command {
      * `scratch`. Without an opcode, it is only used for scripts and between MULTI and EXEC. */
     const char *(*make)(const struct command *command, const struct command_input *input,
                         struct command_scratch *scratch, struct request *request);
+    /* GET, SET, DEL: with so many arguments, the name included, the syntax need not be parsed. */
+    uint8_t plain_count;
+    /* For COMMAND GETKEYS of XREADGROUP: no argument before this one is the word STREAMS. */
+    uint8_t options_from;
+
+    uint8_t acl_access;       /* OP_READS or OP_WRITES, if Redis asks for more than the op needs */
+    const char *acl_category; /* NULL: that of its group */
+    const char
+        *acl_model; /* for a command of ours: who may not run this one of Redis may not run it */
 };
 
 /* Finds a command by its name, in upper or lower case. NULL: unknown. */
@@ -109,6 +117,8 @@ const struct command_words *command_words(const struct command *command,
 uint32_t command_flags(const struct command *command);
 /* The i-th row, in the order of names; NULL after the last. */
 const struct command *command_at(size_t i);
+/* The `i` for which command_at() returns this row. */
+size_t command_number(const struct command *command);
 
 /* Checks the number of arguments and the sizes of keys. Returns NULL or an error, as above. */
 const char *command_check(const struct command *command, const struct command_input *input,

@@ -79,8 +79,6 @@ static const char *name_of(const struct kv_op *op)
 {
     const uint8_t place = kv_opcode_place((uint32_t)op->opcode);
 
-    if (op->opcode == KV_OP_MULTI)
-        return "exec";
     if ((int)op->opcode >= SCRIPT_RUN)
         return "eval";
     return place == 0 ? NULL : kv_opcode_name(place);

@@ -15,7 +15,7 @@
 #include <stddef.h>
 #include <stdint.h>
 
-#include "kv/op/op.h"
+#include "kv/kv.h"
 #include "server/base/steps.h"
 #include "server/client/request.h"
 

@@ -99,8 +99,7 @@ static bool is_write(const struct request *request)
 
 static bool is_blocking_pop(const struct request *request)
 {
-    return request->type == REQUEST_WAIT &&
-           (request->op.opcode == KV_OP_LMPOP || request->op.opcode == KV_OP_ZMPOP);
+    return request->type == REQUEST_WAIT && kv_op_def(request->op.opcode)->blocks.put_back != NULL;
 }
 
 void retries_on_receive(struct client *client)

@@ -5,6 +5,8 @@
 #include <string.h>
 
 #include "kv/base/bytes.h"
+#include "kv/types/bitmap.h"
+#include "kv/types/scan.h"
 #include "server/client/redis/arguments.h"
 
 /* -- Kinds of arguments ------------------------------------------------------------------------ */
@@ -59,19 +61,19 @@ static const struct kind kinds[] = {
       "ERR at least 1 input key is needed for 'zintercard' command" },
     { "limit", KIND_NUMBER, 0, 0, INT64_MAX, no_limit, no_limit },
     /* How many elements are wanted by chance. */
-    { "picks", KIND_NUMBER, KV_TO_GIVEN, -INT64_MAX, INT64_MAX, command_no_number,
+    { "picks", KIND_NUMBER, KV_WITH_COUNT, -INT64_MAX, INT64_MAX, command_no_number,
       "ERR value is out of range, value must between -9223372036854775807 and "
       "9223372036854775807" },
-    { "pops", KIND_NUMBER, KV_TO_GIVEN, 0, INT64_MAX, not_positive, not_positive },
-    { "pieces", KIND_NUMBER, KV_TO_GIVEN, 1, INT64_MAX, no_pieces, no_pieces },
-    { "matches", KIND_NUMBER, KV_TO_GIVEN, 0, INT64_MAX, no_matches, no_matches },
+    { "pops", KIND_NUMBER, KV_WITH_COUNT, 0, INT64_MAX, not_positive, not_positive },
+    { "pieces", KIND_NUMBER, KV_WITH_COUNT, 1, INT64_MAX, no_pieces, no_pieces },
+    { "matches", KIND_NUMBER, KV_WITH_COUNT, 0, INT64_MAX, no_matches, no_matches },
     { "most", KIND_NUMBER, 0, 0, INT64_MAX, no_most, no_most },
     { "version", KIND_NUMBER, 0, 0, INT64_MAX, command_no_number, command_no_number },
     { "offset", KIND_NUMBER, 0, 0, INT64_MAX, command_no_number, "ERR offset is out of range" },
     { "bit", KIND_NUMBER, 0, 0, 1, no_bit, no_bit },
     { "bit-offset", KIND_NUMBER, 0, 0, BITS_OF_VALUE, no_bit_offset, no_bit_offset },
     { "wanted", KIND_BYTE, 0, 0, 1, command_no_number, "ERR The bit argument must be 1 or 0." },
-    { "last", KIND_NUMBER, KV_TO_GIVEN, INT64_MIN, INT64_MAX, command_no_number, NULL },
+    { "last", KIND_NUMBER, BITPOS_END, INT64_MIN, INT64_MAX, command_no_number, NULL },
     { "cursor", KIND_NUMBER, 0, 0, KV_CURSOR_MAX, no_cursor, no_cursor },
     { "random", .type = KIND_RANDOM },
     { "timeout", .type = KIND_TIMEOUT },
@@ -263,7 +265,7 @@ static const char *read_time(struct reader *reader)
     const struct command_input *input = reader->input;
     int64_t number, scale = kind->type == KIND_SECONDS ? 1000 : 1;
     int64_t base = kind->option == KV_AT_FROM_NOW ? input->unix_ms : 0;
-    bool may_be_past = reader->command->opcode == KV_OP_EXPIRE;
+    bool may_be_past = (reader->command->flags & COMMAND_PAST_TIME) != 0;
 
     if (!argument_number(&input->arguments[reader->time_at], &number))
         return command_no_number;
@@ -318,11 +320,11 @@ static uint16_t option_of_type(const struct command_input *input, const struct k
     };
 
     if (input->level < ENTRY_LEVEL_DATABASES)
-        return argument_is(name, "string") ? 0 : KV_NO_STRINGS;
+        return argument_is(name, "string") ? 0 : SCAN_NO_TYPE;
     for (uint32_t i = 0; i < sizeof names / sizeof names[0]; i++)
         if (names[i] != NULL && argument_is(name, names[i]))
-            return KV_OF_TYPE(i);
-    return KV_NO_STRINGS;
+            return SCAN_TYPE(i);
+    return SCAN_NO_TYPE;
 }
 
 static const char *take_value(struct reader *reader, const struct part *part, bool is_own)

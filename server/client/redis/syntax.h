@@ -1,4 +1,4 @@
-/* The syntax of a command, as its row has it (lookup.c). It determines the call, the syntax
+/* The syntax of a command, as its row has it (commands/). It determines the call, the syntax
  * errors, the number of arguments, and the positions of the keys.
  *
  *     key value number        arguments of these kinds; all kinds are in syntax.c

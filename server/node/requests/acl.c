@@ -45,7 +45,7 @@ static bool changes_users(const struct node *node, const struct entry *entry)
         if (size == 0)
             return true; /* a malformed record: applying it will fail */
         const struct kv_op op = kv_record_op(&record);
-        if (op.opcode == KV_OP_ACL_SETUSER || op.opcode == KV_OP_ACL_DELUSER)
+        if (kv_op_has_flag(&op, OP_CHANGES_USERS))
             return true;
         bytes += size;
         left -= size;

@@ -358,7 +358,7 @@ static bool is_too_much(const struct node *node, const struct kv_op *op)
 
 void node_ask_for_less(const struct node *node, struct kv_op *op)
 {
-    const bool is_read = op->opcode == KV_OP_XREAD || op->opcode == KV_OP_XREADGROUP;
+    const bool is_read = kv_op_def(op->opcode)->types == OP_TYPE_STREAM;
     int64_t *count = &op->numbers[is_read ? 0 : 1];
 
     while ((*count > 1 || (is_read && *count == 0)) && is_too_much(node, op))
@@ -371,7 +371,7 @@ void node_ask_for_less(const struct node *node, struct kv_op *op)
 bool node_multi_needs_overlay(const struct node *node, const struct client *client,
                               const struct request *request)
 {
-    if (request->type != REQUEST_OP || request->op.opcode != KV_OP_MULTI || node->kv == NULL)
+    if (request->type != REQUEST_OP || !kv_op_is_multi(&request->op) || node->kv == NULL)
         return false;
     const struct kv_cost cost = cost_of(node, client, request);
     return why_too_much(node, &cost) != NULL ||

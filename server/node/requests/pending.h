@@ -7,7 +7,6 @@
 #include <stdint.h>
 
 #include "kv/kv.h"
-#include "kv/op/op.h"
 #include "raft/raft.h"
 #include "server/client/client.h"
 #include "server/node/requests/group_commit.h"

@@ -2,7 +2,7 @@
  * a model. */
 #pragma once
 
-#include "kv/op/op.h"
+#include "kv/kv.h"
 #include "kv/store/state.h"
 
 enum kv_status { KV_OK, KV_NOT_FOUND, KV_VERSION_DIFFERS };

@@ -7,7 +7,8 @@
 #include <inttypes.h>
 #include <string.h>
 
-#include "kv/op/op.h"
+#include "kv/kv.h"
+#include "kv/types/hash.h"
 #include "tests/sim/rules/oracle_state.h"
 
 /* A call as the operation that a client asks for. */
@@ -40,7 +41,7 @@ static bool find_meaning(const struct kv_op *call, struct meaning *meaning)
 {
     const bool is_of_field =
         call->opcode == KV_OP_HGET || call->opcode == KV_OP_HSET || call->opcode == KV_OP_HDEL;
-    const uint16_t allowed = is_of_field ? KV_AS_WORD : KV_AT_FROM_NOW;
+    const uint16_t allowed = is_of_field ? HSET_OK : KV_AT_FROM_NOW;
     const uint32_t database = is_of_field ? OP_FIELDS : call->database;
     struct kv_argument key = { 0 }, value = { 0 };
     size_t i = 0, offset = 0;

@@ -14,6 +14,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "kv/types/stream_group.h"
 #include "tests/sim/rules/oracle_state.h"
 
 #define TAKEN_AT_ONCE 2 /* BLMPOP COUNT 2 */
@@ -391,7 +392,7 @@ void elements_check_end(struct oracle *oracle)
     for (size_t i = 0; i < sizeof keys / sizeof keys[0]; i++) {
         const bool is_sorted = *keys[i] == 'r';
         struct kv_op call = { .opcode = is_sorted ? KV_OP_ZRANDMEMBER : KV_OP_LRANGE,
-                              .options = is_sorted ? KV_TO_GIVEN : 0,
+                              .options = is_sorted ? KV_WITH_COUNT : 0,
                               .numbers = { 0, is_sorted ? INT32_MAX : -1 },
                               .database = ELEMENTS_DATABASE };
         kv_op_add(&call, (const uint8_t *)keys[i], (uint32_t)strlen(keys[i]));

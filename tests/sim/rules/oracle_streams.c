@@ -8,6 +8,7 @@
 #include <string.h>
 
 #include "kv/base/bytes.h"
+#include "kv/types/stream.h"
 #include "server/base/buffer.h"
 #include "server/client/redis/resp.h"
 #include "tests/sim/clients/resp_words.h"
@@ -38,7 +39,7 @@ static void ask(const struct oracle *oracle, const char *stream, const struct kv
                 int64_t count, const struct kv_listener *listener)
 {
     struct kv_op call = { .opcode = KV_OP_XREAD,
-                          .options = after->size == 0 ? KV_OR_IDS : 0,
+                          .options = after->size == 0 ? XREAD_OR_IDS : 0,
                           .numbers = { count },
                           .database = ELEMENTS_DATABASE };
 

@@ -13,7 +13,7 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
-#include "kv/op/op.h"
+#include "kv/kv.h"
 #include "server/node/snapshots/image.h"
 #include "tests/sim/rules/oracle.h"
 

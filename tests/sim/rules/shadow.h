@@ -16,7 +16,6 @@
 #include <stdint.h>
 
 #include "kv/kv.h"
-#include "kv/record.h"
 #include "tests/sim/rules/kv_result.h"
 
 struct shadow; /* opaque */

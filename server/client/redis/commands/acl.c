@@ -6,10 +6,9 @@
 
 #include "server/client/auth/acl.h"
 #include "server/client/auth/acl_categories.h"
-#include "server/client/redis/arguments.h"
+#include "server/client/redis/commands/rows.h"
 #include "server/client/redis/state.h"
 
-#define ARGUMENT(i) (&input->arguments[i])
 #define GENERATED_BITS_MAX 4096
 
 static enum step refuse(struct client *client, const char *error)
@@ -121,7 +120,7 @@ static const char *check_name(const struct kv_argument *name, bool is_deleted)
 }
 
 /* SETUSER name [rule…], DELUSER name… */
-MAKER(make_acl)
+static MAKER(make_acl)
 {
     const bool is_deleted = argument_is(ARGUMENT(1), "deluser");
     const char *error = NULL;
@@ -142,7 +141,7 @@ MAKER(make_acl)
     op_begin(input, scratch, is_deleted ? KV_OP_ACL_DELUSER : KV_OP_ACL_SETUSER);
     scratch->op.database = 0;
     if (is_deleted && input->level >= ENTRY_LEVEL_0_3)
-        scratch->op.options = KV_KEEP_DEFAULT;
+        scratch->op.options = DELUSER_KEEP_DEFAULT;
     for (uint32_t i = 2; i < (is_deleted ? input->count : 3) && error == NULL; i++) {
         error = check_name(ARGUMENT(i), is_deleted);
         command_add_copy(scratch, ARGUMENT(i));
@@ -455,4 +454,11 @@ const struct subcommand session_acl[] = {
     { "users", 2, list_names },
     { "whoami", 2, reply_own_name },
     { .name = NULL },
+};
+
+const struct command acl_commands[] = {
+    { "acl", "value [value+]", .answer = session_run_subcommand, session_acl, KV_OP_ACL_SETUSER,
+      NO_MULTI, "server", "6.0.0",
+      "manage users and their rights: SETUSER GETUSER DELUSER LIST USERS WHOAMI CAT GENPASS LOG",
+      .make = make_acl },
 };

@@ -1,8 +1,6 @@
 /* BITFIELD: its arguments are a small language, so they have their own parser. */
 #include "kv/types/bitfield.h"
-#include "server/client/redis/arguments.h"
-
-#define ARGUMENT(i) (&input->arguments[i])
+#include "server/client/redis/commands/rows.h"
 
 /* i1 to i64, u1 to u63 */
 static const char *parse_type(const struct kv_argument *argument, struct kv_field *field)
@@ -71,7 +69,7 @@ static const char *parse_field(const struct command_input *input, uint32_t *i,
     return error;
 }
 
-MAKER(make_bitfield)
+static MAKER(make_bitfield)
 {
     struct kv_field field = { .overflow = KV_FIELD_WRAP };
     const char *error = NULL;
@@ -100,3 +98,11 @@ MAKER(make_bitfield)
                ? "ERR BITFIELD_RO only supports the GET subcommand"
                : error;
 }
+
+const struct command bitfield_commands[] = {
+    { "bitfield", "key [value+]", OP(BITFIELD), 0, "bitmap", "3.2.0",
+      "read and change integers of any width within a string: GET SET INCRBY OVERFLOW",
+      .make = make_bitfield },
+    { "bitfield_ro", "key [value+]", OP(BITFIELD_RO), FAST, "bitmap", "6.0.0",
+      "read integers of any width within a string: GET", .make = make_bitfield },
+};

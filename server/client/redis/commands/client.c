@@ -4,11 +4,10 @@
 #include <string.h>
 
 #include "server/base/buffer.h"
-#include "server/client/redis/arguments.h"
 #include "server/client/redis/commands/pubsub.h"
+#include "server/client/redis/commands/rows.h"
 #include "server/client/redis/state.h"
 
-#define ARGUMENT(i) (&input->arguments[i])
 #define LINE_SIZE_MAX (640 + (int)KV_USER_NAME_MAX)
 
 static enum step refuse(struct client *client, const char *error)
@@ -102,7 +101,7 @@ static enum step reply_info(struct client *client, const struct command_input *i
 
 /* -- Some of them: LIST and KILL --------------------------------------------------------------- */
 
-enum { ANY_TYPE, NORMAL, SUBSCRIBER, NO_CLIENT };
+enum { ANY_TYPE, NORMAL, PUBSUB, NO_CLIENT };
 
 /* Parses TYPE. `master` and `replica` match no client: nodes use links of their own. */
 static const char *parse_client_type(const struct kv_argument *word, int *type)
@@ -111,7 +110,7 @@ static const char *parse_client_type(const struct kv_argument *word, int *type)
         const char *name;
         int type;
     } types[] = { { "normal", NORMAL },
-                  { "pubsub", SUBSCRIBER },
+                  { "pubsub", PUBSUB },
                   { "master", NO_CLIENT },
                   { "replica", NO_CLIENT },
                   { "slave", NO_CLIENT } };
@@ -129,7 +128,7 @@ static bool is_of_type(const struct client *client, int type)
 {
     bool is_subscriber = client->session != NULL && session_is_subscriber(client->session);
 
-    return type == ANY_TYPE || type == (is_subscriber ? SUBSCRIBER : NORMAL);
+    return type == ANY_TYPE || type == (is_subscriber ? PUBSUB : NORMAL);
 }
 
 /* LIST ID id… */
@@ -386,4 +385,10 @@ const struct subcommand session_client[] = {
     { "setname", 3, set_name },
     { "unblock", -3, unblock },
     { .name = NULL },
+};
+
+const struct command client_commands[] = {
+    { "client", "value [value+]", SUBCOMMANDS(client), 0, "connection", "2.4.0",
+      "inspect and manage the connections of this node: "
+      "ID GETNAME SETNAME SETINFO INFO LIST KILL UNBLOCK REPLY NO-EVICT NO-TOUCH" },
 };

@@ -1,13 +1,11 @@
-/* COMMAND: lists the commands in Redis's format. All data comes from the table in lookup.c. */
+/* COMMAND: lists the commands in Redis's format. All data comes from their rows. */
 #include <stdio.h>
 #include <string.h>
 
 #include "server/client/auth/acl_categories.h"
-#include "server/client/redis/arguments.h"
+#include "server/client/redis/commands/rows.h"
 #include "server/client/redis/state.h"
 #include "server/client/script_op.h"
-
-#define ARGUMENT(i) (&input->arguments[i])
 
 static enum step refuse(struct client *client, const char *error)
 {
@@ -152,7 +150,7 @@ static const char *find_counted(uint32_t at, const struct command_input *asked, 
 static const char *find_streams(const struct command *command, const struct command_input *asked,
                                 struct keys *keys)
 {
-    uint32_t at = command->opcode == KV_OP_XREADGROUP ? 4 : 1;
+    uint32_t at = command->options_from > 0 ? command->options_from : 1;
 
     while (at < asked->count && !argument_is(&asked->arguments[at], "streams"))
         at++;
@@ -354,4 +352,10 @@ const struct subcommand session_command[] = {
     { "info", -2, reply_info },
     { "list", -2, list_names },
     { .name = NULL },
+};
+
+const struct command command_commands[] = {
+    { "command", "[value+]", .answer = session_describe, session_command, 0, 0, "server", "2.8.13",
+      "describe the commands that raftkv has: COUNT DOCS INFO LIST GETKEYS GETKEYSANDFLAGS",
+      .acl_category = "connection" },
 };

@@ -4,12 +4,11 @@
 #include <string.h>
 
 #include "server/client/frozen.h"
-#include "server/client/redis/arguments.h"
 #include "server/client/redis/commands/pubsub.h"
+#include "server/client/redis/commands/rows.h"
 #include "server/client/redis/commands/sentinel.h"
 #include "server/client/redis/state.h"
 
-#define ARGUMENT(i) (&input->arguments[i])
 /* Limit for subcommands: some compare each argument with all connections, settings or commands. */
 #define ARGUMENTS_MAX 1000
 
@@ -164,7 +163,7 @@ void session_make_error(const struct command_input *input, struct command_scratc
 {
     const struct kv_argument bytes = { (const uint8_t *)error, (uint32_t)strlen(error) };
 
-    make_literal(input, scratch, &bytes, KV_AS_ERROR, request);
+    make_literal(input, scratch, &bytes, LITERAL_ERROR, request);
 }
 
 const char *session_make_constant(const struct command *command, const struct command_input *input,
@@ -175,11 +174,11 @@ const char *session_make_constant(const struct command *command, const struct co
     if (command->answer == session_ping && input->count > 2)
         return "ERR wrong number of arguments for 'ping' command";
     if (command->answer == session_unwatch)
-        make_literal(input, scratch, &ok, KV_AS_WORD, request);
+        make_literal(input, scratch, &ok, LITERAL_STATUS, request);
     else if (input->count == 2)
         make_literal(input, scratch, ARGUMENT(1), 0, request);
     else
-        make_literal(input, scratch, &pong, KV_AS_WORD, request);
+        make_literal(input, scratch, &pong, LITERAL_STATUS, request);
     return NULL;
 }
 
@@ -417,3 +416,29 @@ enum step session_unwatch(struct client *client, const struct command_input *inp
     session_forget_watched(client->session);
     return reply_ok(client);
 }
+
+const struct command connection_commands[] = {
+    { "asking", "", HERE(cluster), FAST, "server", "3.0.0",
+      "refused, since raftkv is no Redis Cluster", .acl_category = "connection" },
+    { "auth", "value [value]", HERE(auth), FAST | NO_MULTI | NO_AUTH, "connection", "1.0.0",
+      "log in with a password, or with a user and a password" },
+    { "cluster", "value [value+]", HERE(cluster), 0, "server", "3.0.0",
+      "refused, since raftkv is no Redis Cluster" },
+    { "echo", "value", HERE(echo), FAST, "connection", "1.0.0", "return the argument",
+      .make = session_make_constant },
+    { "hello", "[value+]", HERE(hello), FAST | NO_MULTI | NO_AUTH, "connection", "6.0.0",
+      "choose RESP 2 or 3, and return facts about the server: AUTH SETNAME" },
+    { "ping", "[value+]", HERE(ping), FAST | SUBSCRIBER, "connection", "1.0.0",
+      "return PONG, or the argument", .make = session_make_constant },
+    { "quit", "[value+]", HERE(quit), FAST | NO_MULTI | NO_AUTH | AT_ONCE | SUBSCRIBER,
+      "connection", "1.0.0", "end the connection" },
+    { "readonly", "", HERE(cluster), FAST, "server", "3.0.0",
+      "refused, since raftkv is no Redis Cluster", .acl_category = "connection" },
+    { "readwrite", "", HERE(cluster), FAST, "server", "3.0.0",
+      "refused, since raftkv is no Redis Cluster", .acl_category = "connection" },
+    { "reset", "", HERE(reset), FAST | NO_MULTI | NO_AUTH | AT_ONCE | SUBSCRIBER, "connection",
+      "6.2.0", "put the connection back into the state of a new one" },
+    { "select", "value", HERE(select), FAST, "connection", "1.0.0",
+      "choose one of 16 databases: 0 to 15" },
+    { "time", "", HERE(time), FAST, "server", "2.6.0", "return the Unix time of this node" },
+};

@@ -6,12 +6,10 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "server/client/redis/arguments.h"
+#include "server/client/redis/commands/rows.h"
 #include "server/client/redis/pubsub/keyspace_events.h"
 #include "server/client/redis/pubsub/subscriptions.h"
 #include "server/client/redis/state.h"
-
-#define ARGUMENT(i) (&input->arguments[i])
 
 /* -- CONFIG ------------------------------------------------------------------------------------ */
 
@@ -431,3 +429,18 @@ void session_put_status(struct client *client, const char *lines)
     else
         session_reply_lines(client, lines, strlen(lines));
 }
+
+const struct command info_commands[] = {
+    { "config", "value [value+]", SUBCOMMANDS(config), 0, "server", "2.0.0",
+      "read settings by their names in Redis, or change notify-keyspace-events: GET SET "
+      "RESETSTAT" },
+    { "info", "[value+]", HERE(ask_status), DANGEROUS, "server", "1.0.0",
+      "return facts about this node" },
+    { "latency", "value [value+]", SUBCOMMANDS(latency), 0, "server", "2.8.13",
+      "report no latency events, since raftkv records none: HISTORY LATEST RESET HISTOGRAM "
+      "DOCTOR" },
+    { "raftkv.status", "", HERE(ask_status), READONLY | DANGEROUS, "raftkv", "7.0.0",
+      "return this node's status, a name and a value on each line", .acl_model = "info" },
+    { "slowlog", "value [value+]", SUBCOMMANDS(slowlog), 0, "server", "2.2.12",
+      "report no slow commands, since raftkv names those in its log: GET LEN RESET" },
+};

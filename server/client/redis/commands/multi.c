@@ -4,7 +4,7 @@
 #include <string.h>
 
 #include "server/client/encode.h"
-#include "server/client/redis/arguments.h"
+#include "server/client/redis/commands/rows.h"
 #include "server/client/redis/state.h"
 
 /* A list that has grown beyond this size frees its memory when it is cleared. */
@@ -159,7 +159,7 @@ void session_queue_own(struct client *client, const struct command_input *input)
     add(session, &session->own, scratch->bytes, scratch->size);
     op_begin(input, scratch, KV_OP_LITERAL);
     command_add(scratch, &placeholder);
-    scratch->op.options = KV_AS_WORD;
+    scratch->op.options = LITERAL_STATUS;
     (void)op_make(scratch, &request);
     session_queue(client, &request);
 }
@@ -408,3 +408,16 @@ bool session_consumes_reply(struct session *session, const struct kv_reply *answ
     add(session, &session->watched, version, size);
     return true;
 }
+
+const struct command multi_commands[] = {
+    { "discard", "", HERE(discard), FAST | NO_MULTI | AT_ONCE, "transactions", "2.0.0",
+      "drop the commands queued since MULTI" },
+    { "exec", "", HERE(exec), NO_MULTI | AT_ONCE, "transactions", "1.2.0",
+      "run the commands queued since MULTI, with no other command between them" },
+    { "multi", "", HERE(multi), FAST | NO_MULTI | AT_ONCE, "transactions", "1.2.0",
+      "begin a transaction, whose commands are queued until EXEC" },
+    { "unwatch", "", HERE(unwatch), FAST, "transactions", "2.2.0",
+      "forget the keys that this connection has named to WATCH", .make = session_make_constant },
+    { "watch", "key+", HERE(watch), FAST | NO_MULTI | AT_ONCE, "transactions", "2.2.0",
+      "let the next EXEC run nothing if one of some keys has changed by then" },
+};

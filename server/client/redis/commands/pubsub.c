@@ -5,8 +5,9 @@
 #include <string.h>
 
 #include "kv/base/glob.h"
+#include "kv/types/pubsub.h"
 #include "server/base/endian.h"
-#include "server/client/redis/arguments.h"
+#include "server/client/redis/commands/rows.h"
 #include "server/client/redis/pubsub/subscriptions.h"
 #include "server/client/redis/state.h"
 
@@ -338,4 +339,35 @@ const struct subcommand session_pubsub[] = {
     { "channels", -2, reply_channels },  { "numpat", 2, count_patterns },
     { "numsub", -2, reply_counts },      { "shardchannels", -2, reply_channels },
     { "shardnumsub", -2, reply_counts }, { .name = NULL },
+};
+
+static MAKER(make_publish)
+{
+    const char *error = words_read(command, input, scratch);
+
+    if (error == NULL && ARGUMENT(1)->size > KV_CHANNEL_SIZE_MAX)
+        error = command_channel_too_long;
+    return error != NULL ? error : op_make(scratch, request);
+}
+
+const struct command pubsub_commands[] = {
+    { "psubscribe", "value+", HERE(subscribe), NO_MULTI | SUBSCRIBER, "pubsub", "2.0.0",
+      "receive the messages of all channels that match some patterns" },
+    { "publish", "value value", OP(PUBLISH), FAST, "pubsub", "2.0.0",
+      "send a message to the subscribers of a channel, at all nodes", .make = make_publish },
+    { "pubsub", "value [value+]", SUBCOMMANDS(pubsub), 0, "pubsub", "2.8.0",
+      "list channels and count subscribers: CHANNELS NUMSUB NUMPAT SHARDCHANNELS SHARDNUMSUB" },
+    { "punsubscribe", "[value+]", HERE(unsubscribe), NO_MULTI | SUBSCRIBER, "pubsub", "2.0.0",
+      "end the subscriptions to some patterns, or to all" },
+    { "spublish", "value value", OP(PUBLISH), FAST, "pubsub", "7.0.0",
+      "send a message to the subscribers of a sharded channel, at all nodes", .numbers = { 1 },
+      .make = make_publish },
+    { "ssubscribe", "value+", HERE(subscribe), NO_MULTI | SUBSCRIBER, "pubsub", "7.0.0",
+      "receive the messages of some sharded channels" },
+    { "subscribe", "value+", HERE(subscribe), NO_MULTI | SUBSCRIBER, "pubsub", "2.0.0",
+      "receive the messages of some channels, or the events of a Sentinel" },
+    { "sunsubscribe", "[value+]", HERE(unsubscribe), NO_MULTI | SUBSCRIBER, "pubsub", "7.0.0",
+      "end the subscriptions to some sharded channels, or to all" },
+    { "unsubscribe", "[value+]", HERE(unsubscribe), NO_MULTI | SUBSCRIBER, "pubsub", "2.0.0",
+      "end the subscriptions to some channels, or to all" },
 };

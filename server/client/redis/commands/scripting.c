@@ -1,11 +1,10 @@
 /* Makes requests for the commands about scripts. */
-#include "server/client/redis/arguments.h"
+#include "server/client/redis/commands/rows.h"
+#include "server/client/redis/session.h"
 #include "server/client/script_op.h"
 
-#define ARGUMENT(i) (&input->arguments[i])
-
 /* EVAL source keys key… argument…. EVALSHA has a hash instead of the source. */
-MAKER(make_eval)
+static MAKER(make_eval)
 {
     int64_t keys;
 
@@ -24,7 +23,7 @@ MAKER(make_eval)
 }
 
 /* SCRIPT LOAD source | EXISTS hash… | FLUSH [SYNC | ASYNC] | KILL */
-MAKER(make_script)
+static MAKER(make_script)
 {
     const struct kv_argument *word = ARGUMENT(1);
     enum script_opcode opcode;
@@ -54,3 +53,22 @@ MAKER(make_script)
     return op_make_script(scratch, opcode == SCRIPT_KILL ? REQUEST_SCRIPT : REQUEST_SCRIPTS,
                           request);
 }
+
+const struct command scripting_commands[] = {
+    { "eval", "value script-keys key* [value+]", SCRIPT(RUN), 0, "scripting", "2.6.0",
+      "run a Lua script, given its source, the number of keys, keys and arguments",
+      .make = make_eval },
+    { "eval_ro", "value script-keys key* [value+]", SCRIPT(RUN), READONLY, "scripting", "7.0.0",
+      "run a Lua script that may not write, given its source", .options = SCRIPT_READS_ONLY,
+      .make = make_eval },
+    { "evalsha", "value script-keys key* [value+]", SCRIPT(RUN_KNOWN), 0, "scripting", "2.6.0",
+      "run a Lua script that this node knows by its SHA-1", .make = make_eval },
+    { "evalsha_ro", "value script-keys key* [value+]", SCRIPT(RUN_KNOWN), READONLY, "scripting",
+      "7.0.0", "run a Lua script that may not write, and that this node knows by its SHA-1",
+      .options = SCRIPT_READS_ONLY, .make = make_eval },
+    { "function", "value [value+]", HERE(function), 0, "scripting", "7.0.0",
+      "accept FLUSH and do nothing, since raftkv has no functions" },
+    { "script", "value [value+]", SCRIPT(LOAD), NO_MULTI, "scripting", "2.6.0",
+      "manage the Lua scripts that this node knows, or end a long one: LOAD EXISTS FLUSH KILL",
+      .make = make_script },
+};

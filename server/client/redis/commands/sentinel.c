@@ -6,12 +6,11 @@
 #include <string.h>
 
 #include "kv/base/glob.h"
-#include "server/client/redis/arguments.h"
 #include "server/client/redis/commands/pubsub.h"
+#include "server/client/redis/commands/rows.h"
 #include "server/client/redis/pubsub/subscriptions.h"
 #include "server/client/redis/state.h"
 
-#define ARGUMENT(i) (&input->arguments[i])
 #define MEMBERS_MAX 32
 
 struct member_line {
@@ -418,3 +417,19 @@ void clients_announce_leader(struct clients *clients, const char *address)
         clients_publish(clients, &event);
     snprintf(sentinel->leader, sizeof sentinel->leader, "%s", address);
 }
+
+const struct command sentinel_commands[] = {
+    { "role", "", HERE(ask_members), FAST | ADMIN, "server", "2.8.12",
+      "return this node's role in replication, and the other nodes" },
+    { "sentinel", "value [value+]", .answer = session_ask_sentinel, session_sentinel, 0, 0,
+      "server", "2.8.4",
+      "answer as a Redis Sentinel, naming the leader: "
+      "GET-MASTER-ADDR-BY-NAME MASTER MASTERS REPLICAS SENTINELS MYID CKQUORUM",
+      .acl_category = "connection" },
+    { "wait", "value value", HERE(wait), 0, "generic", "3.0.0",
+      "return at once how many other nodes are sure to have each acknowledged write",
+      .acl_category = "connection" },
+    { "waitaof", "value value value", HERE(wait), 0, "generic", "7.2.0",
+      "return at once how many nodes are sure to have each acknowledged write on disk",
+      .acl_category = "connection" },
+};

@@ -2,9 +2,10 @@
 #include <string.h>
 
 #include "kv/base/bytes.h"
+#include "kv/types/stream.h"
+#include "server/client/redis/commands/rows.h"
 #include "server/client/redis/commands/stream_id.h"
 
-#define ARGUMENT(i) (&input->arguments[i])
 static const char both_trims[] =
     "ERR syntax error, MAXLEN and MINID options at the same time are not compatible";
 
@@ -62,7 +63,7 @@ static const char *read_options(const struct command_input *input, uint32_t *at,
     for (uint32_t last = 0; error == NULL && command_has(input, *at) && *at != last;) {
         last = *at;
         if (adds && argument_is(ARGUMENT(*at), "nomkstream")) {
-            scratch->op.options |= KV_IF_PRESENT;
+            scratch->op.options |= XADD_NOMKSTREAM;
             (*at)++;
         } else {
             error = read_trimming(input, at, trimming);
@@ -80,7 +81,7 @@ static const char *set_trimming(struct command_scratch *scratch, const struct tr
         return "ERR syntax error, LIMIT cannot be used without specifying a trimming strategy";
     if (trimming->has_limit && !trimming->is_about)
         return "ERR syntax error, LIMIT cannot be used without the special ~ option";
-    op->options |= trimming->has_length ? KV_TO_GIVEN : 0;
+    op->options |= trimming->has_length ? XTRIM_MAXLEN : 0;
     op->numbers[0] = trimming->length;
     op->numbers[1] = trimming->limit;
     return NULL;
@@ -119,7 +120,7 @@ static const char *add_new_id(struct command_scratch *scratch, const struct kv_a
     return NULL;
 }
 
-MAKER(make_xadd)
+static MAKER(make_xadd)
 {
     struct trimming trimming = { .least = NULL };
     uint32_t at = 2;
@@ -144,7 +145,7 @@ MAKER(make_xadd)
     return op_make(scratch, request);
 }
 
-MAKER(make_xtrim)
+static MAKER(make_xtrim)
 {
     struct trimming trimming = { .least = NULL };
     uint32_t at = 2;
@@ -162,7 +163,7 @@ MAKER(make_xtrim)
     return error != NULL ? error : op_make(scratch, request);
 }
 
-MAKER(make_xdel)
+static MAKER(make_xdel)
 {
     op_begin(input, scratch, (enum kv_opcode)command->opcode);
     command_add_copy(scratch, ARGUMENT(1));
@@ -171,7 +172,7 @@ MAKER(make_xdel)
 }
 
 /* XSETID key id [ENTRIESADDED number] [MAXDELETEDID id] */
-MAKER(make_xsetid)
+static MAKER(make_xsetid)
 {
     const struct kv_argument *deleted = NULL;
     struct id id, deleted_id = { 0, 0, true };
@@ -196,7 +197,7 @@ MAKER(make_xsetid)
     if (id.ms < deleted_id.ms || (id.ms == deleted_id.ms && id.seq < deleted_id.seq))
         return "ERR The ID specified in XSETID is smaller than the provided max_deleted_entry_id";
     op_begin(input, scratch, (enum kv_opcode)command->opcode);
-    scratch->op.options = has_added ? KV_TO_GIVEN : 0;
+    scratch->op.options = has_added ? XSETID_ENTRIESADDED : 0;
     scratch->op.numbers[0] = added;
     command_add_copy(scratch, ARGUMENT(1));
     id_add(scratch, &id);
@@ -208,9 +209,9 @@ MAKER(make_xsetid)
 }
 
 /* XREVRANGE names the end first. */
-MAKER(make_xrange)
+static MAKER(make_xrange)
 {
-    const uint32_t first = command->options == KV_AT_RIGHT ? 3 : 2;
+    const uint32_t first = command->options == XRANGE_REV ? 3 : 2;
     int64_t count = -1;
 
     op_begin(input, scratch, (enum kv_opcode)command->opcode);
@@ -256,7 +257,7 @@ static const char *add_stream(const struct command_input *input, struct command_
 }
 
 /* XREAD [COUNT count] [BLOCK ms] STREAMS key… id… */
-MAKER(make_xread)
+static MAKER(make_xread)
 {
     const char *error = NULL;
     int64_t count = 0, wait_ms = -1;
@@ -288,3 +289,24 @@ MAKER(make_xread)
         error = add_stream(input, scratch, ARGUMENT(i), ARGUMENT(i + streams));
     return error != NULL ? error : op_make(scratch, request);
 }
+
+const struct command stream_commands[] = {
+    { "xadd", "key value value value+", OP(XADD), FAST, "stream", "5.0.0",
+      "append an entry to a stream: NOMKSTREAM MAXLEN MINID LIMIT", .make = make_xadd },
+    { "xdel", "key value+", OP(XDEL), FAST, "stream", "5.0.0", "delete entries of a stream by id",
+      .make = make_xdel },
+    { "xlen", "key", OP(XLEN), FAST, "stream", "5.0.0", "count the entries of a stream" },
+    { "xrange", "key value value [value+]", OP(XRANGE), 0, "stream", "5.0.0",
+      "return the entries of a stream between two ids: COUNT", .make = make_xrange },
+    { "xread", "value value value+", OP(XREAD), BLOCKING | COMMAND_MOVABLE, "stream", "5.0.0",
+      "return the entries of streams after given ids, or block until there are some: "
+      "COUNT BLOCK STREAMS",
+      .make = make_xread },
+    { "xrevrange", "key value value [value+]", OP(XRANGE), 0, "stream", "5.0.0",
+      "return the entries of a stream between two ids, newest first: COUNT", .options = XRANGE_REV,
+      .make = make_xrange },
+    { "xsetid", "key value [value+]", OP(XSETID), FAST, "stream", "5.0.0",
+      "set the last id of a stream: ENTRIESADDED MAXDELETEDID", .make = make_xsetid },
+    { "xtrim", "key value value+", OP(XTRIM), 0, "stream", "5.0.0",
+      "remove the oldest entries of a stream: MAXLEN MINID LIMIT", .make = make_xtrim },
+};

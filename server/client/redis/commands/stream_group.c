@@ -3,9 +3,10 @@
 #include <string.h>
 
 #include "kv/base/bytes.h"
+#include "kv/types/stream_group.h"
+#include "server/client/redis/commands/rows.h"
 #include "server/client/redis/commands/stream_id.h"
-
-#define ARGUMENT(i) (&input->arguments[i])
+#include "server/client/redis/session.h"
 
 static const char name_too_long[] =
     "ERR the name of a group or consumer has at most 1024 bytes here";
@@ -79,7 +80,7 @@ static const char *read_options(const struct command *command, const struct comm
 
     for (uint32_t at = 5; command_has(input, at); at++) {
         if (op->numbers[0] == KV_GROUP_CREATE && argument_is(ARGUMENT(at), "mkstream")) {
-            op->options |= KV_MAKE_STREAM;
+            op->options |= XGROUP_MKSTREAM;
             continue;
         }
         if (!argument_is(ARGUMENT(at), "entriesread") || ++at == input->count)
@@ -93,7 +94,7 @@ static const char *read_options(const struct command *command, const struct comm
     return NULL;
 }
 
-MAKER(make_xgroup)
+static MAKER(make_xgroup)
 {
     int action = 0;
     struct id id;
@@ -140,7 +141,7 @@ static const char *read_reading(const struct command_input *input, struct readin
     while (error == NULL && command_has(input, at) && !argument_is(ARGUMENT(at), "streams")) {
         const uint32_t more = input->count - at - 1;
         if (argument_is(ARGUMENT(at), "noack")) {
-            reading->options |= KV_NO_PENDING;
+            reading->options |= XREADGROUP_NOACK;
             at++;
         } else if (more >= 2 && argument_is(ARGUMENT(at), "group")) {
             reading->group = at + 1;
@@ -179,7 +180,7 @@ static const char *add_after(struct command_scratch *scratch, const struct kv_ar
 }
 
 /* XREADGROUP GROUP group consumer [COUNT count] [BLOCK ms] [NOACK] STREAMS key… id… */
-MAKER(make_xreadgroup)
+static MAKER(make_xreadgroup)
 {
     struct reading reading = { .wait_ms = -1 };
     bool has_old = false; /* entries that were given before are told at once */
@@ -210,7 +211,7 @@ MAKER(make_xreadgroup)
     return error != NULL ? error : op_make(scratch, request);
 }
 
-MAKER(make_xack)
+static MAKER(make_xack)
 {
     op_begin(input, scratch, (enum kv_opcode)command->opcode);
     const char *error = add_names(input, scratch, 1, 1);
@@ -244,9 +245,9 @@ static const char *read_claiming(const struct command_input *input, uint32_t at,
         const bool is_idle = argument_is(ARGUMENT(at), "idle");
         const bool has_value = at + 1 < input->count;
         if (argument_is(ARGUMENT(at), "force")) {
-            op->options |= KV_FORCE;
+            op->options |= XCLAIM_FORCE;
         } else if (argument_is(ARGUMENT(at), "justid")) {
-            op->options |= KV_ONLY_IDS;
+            op->options |= XCLAIM_JUSTID;
         } else if (has_value && (is_idle || argument_is(ARGUMENT(at), "time"))) {
             if (!argument_number(ARGUMENT(++at), &claiming->time))
                 return is_idle ? "ERR Invalid IDLE option argument for XCLAIM"
@@ -268,7 +269,7 @@ static const char *read_claiming(const struct command_input *input, uint32_t at,
 }
 
 /* XCLAIM key group consumer min-idle-time id… */
-MAKER(make_xclaim)
+static MAKER(make_xclaim)
 {
     struct claiming claiming = { 0, { 0, 0, true } };
     uint8_t bytes[24];
@@ -294,7 +295,7 @@ MAKER(make_xclaim)
 }
 
 /* XAUTOCLAIM key group consumer min-idle-time start [COUNT count] [JUSTID] */
-MAKER(make_xautoclaim)
+static MAKER(make_xautoclaim)
 {
     int64_t *numbers = scratch->op.numbers;
 
@@ -307,7 +308,7 @@ MAKER(make_xautoclaim)
         error = id_add_bound(scratch, ARGUMENT(5), false);
     for (uint32_t at = 6; command_has(input, at) && error == NULL; at++) {
         if (argument_is(ARGUMENT(at), "justid"))
-            scratch->op.options = KV_ONLY_IDS;
+            scratch->op.options = XCLAIM_JUSTID;
         else if (at + 1 == input->count || !argument_is(ARGUMENT(at), "count"))
             error = command_syntax_error;
         else if (!argument_number(ARGUMENT(++at), &numbers[1]) || numbers[1] < 1 ||
@@ -320,7 +321,7 @@ MAKER(make_xautoclaim)
 /* -- XPENDING, XINFO --------------------------------------------------------------------------- */
 
 /* XPENDING key group [[IDLE min-idle-time] start end count [consumer]] */
-MAKER(make_xpending)
+static MAKER(make_xpending)
 {
     const bool has_idle = input->count > 3 && argument_is(ARGUMENT(3), "idle");
     const uint32_t first = has_idle ? 5 : 3;
@@ -365,7 +366,7 @@ static const char *read_full(const struct command *command, const struct command
 }
 
 /* XINFO STREAM key [FULL [COUNT count]] | GROUPS key | CONSUMERS key group */
-MAKER(make_xinfo)
+static MAKER(make_xinfo)
 {
     static const struct {
         const char *name;
@@ -390,3 +391,28 @@ MAKER(make_xinfo)
         error = read_full(command, input, scratch);
     return error != NULL ? error : op_make(scratch, request);
 }
+
+const struct command stream_group_commands[] = {
+    { "xack", "key value value+", OP(XACK), FAST, "stream", "5.0.0",
+      "acknowledge pending entries of a stream's consumer group", .make = make_xack },
+    { "xautoclaim", "key value value value value [value+]", OP(XAUTOCLAIM), FAST, "stream", "6.2.0",
+      "give a consumer the pending entries of its group that have long been idle: COUNT JUSTID",
+      .make = make_xautoclaim },
+    { "xclaim", "key value value value value+", OP(XCLAIM), FAST, "stream", "5.0.0",
+      "give a consumer some pending entries of its group, by id: "
+      "IDLE TIME RETRYCOUNT FORCE JUSTID LASTID",
+      .make = make_xclaim },
+    { "xgroup", "value [key [value+]]", HELP_OR(XGROUP), 0, "stream", "5.0.0",
+      "manage the consumer groups of a stream: CREATE SETID DESTROY CREATECONSUMER DELCONSUMER",
+      .make = make_xgroup },
+    { "xinfo", "value [key [value+]]", HELP_OR(XINFO), 0, "stream", "5.0.0",
+      "describe a stream, its consumer groups or their consumers: STREAM GROUPS CONSUMERS",
+      .make = make_xinfo },
+    { "xpending", "key value [value+]", OP(XPENDING), 0, "stream", "5.0.0",
+      "list the entries that a consumer group has delivered and nobody has acknowledged: IDLE",
+      .make = make_xpending },
+    { "xreadgroup", "value value value value value value+", OP(XREADGROUP),
+      BLOCKING | COMMAND_MOVABLE, "stream", "5.0.0",
+      "read entries of streams as a consumer of a group: COUNT BLOCK NOACK STREAMS",
+      .make = make_xreadgroup, .options_from = 4 },
+};

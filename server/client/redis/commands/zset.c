@@ -4,9 +4,11 @@
 #include <string.h>
 
 #include "kv/base/bytes.h"
-#include "server/client/redis/arguments.h"
+#include "kv/types/set.h"
+#include "kv/types/zset.h"
+#include "server/client/redis/commands/elements.h"
+#include "server/client/redis/commands/rows.h"
 
-#define ARGUMENT(i) (&input->arguments[i])
 #define SCORE_SIZE_MAX 400 /* of its text: the largest one with all digits fits */
 
 /* -- Scores ------------------------------------------------------------------------------------ */
@@ -53,14 +55,14 @@ static bool add_score(struct command_scratch *scratch, const struct kv_argument 
 }
 
 /* ZADD and ZINCRBY: options, and then pairs of a score and a member. */
-MAKER(make_zadd)
+static MAKER(make_zadd)
 {
     static const struct {
         const char *word;
         uint16_t option;
-    } options[] = { { "nx", KV_IF_ABSENT },  { "xx", KV_IF_PRESENT },    { "gt", KV_IF_LATER },
-                    { "lt", KV_IF_EARLIER }, { "ch", KV_COUNT_CHANGED }, { "incr", KV_ADD_SCORE } };
-    const uint16_t one_of = KV_IF_ABSENT | KV_IF_LATER | KV_IF_EARLIER;
+    } options[] = { { "nx", ZADD_NX }, { "xx", ZADD_XX }, { "gt", ZADD_GT },
+                    { "lt", ZADD_LT }, { "ch", ZADD_CH }, { "incr", ZADD_INCR } };
+    const uint16_t one_of = ZADD_NX | ZADD_GT | ZADD_LT;
     uint16_t given = command->options;
     uint32_t at = 2;
 
@@ -77,11 +79,11 @@ MAKER(make_zadd)
         return error;
     if (at == input->count || (input->count - at) % 2 != 0)
         return command_syntax_error;
-    if ((given & KV_IF_ABSENT) != 0 && (given & KV_IF_PRESENT) != 0)
+    if ((given & ZADD_NX) != 0 && (given & ZADD_XX) != 0)
         return "ERR XX and NX options at the same time are not compatible";
     if ((given & one_of & ((given & one_of) - 1)) != 0)
         return "ERR GT, LT, and/or NX options at the same time are not compatible";
-    if ((given & KV_ADD_SCORE) != 0 && input->count - at > 2)
+    if ((given & ZADD_INCR) != 0 && input->count - at > 2)
         return "ERR INCR option supports a single increment-element pair";
     op_begin(input, scratch, KV_OP_ZADD);
     scratch->op.options = given;
@@ -126,12 +128,12 @@ static const char *add_name_bound(struct command_scratch *scratch,
 
 /* The words have one or two keys, the bounds, and options; the row's options say what the bounds
  * are, if its words do not. */
-MAKER(make_range)
+static MAKER(make_range)
 {
     const char *error = words_read(command, input, scratch);
     const struct kv_op read = scratch->op;
     const uint32_t keys = command->opcode == KV_OP_ZRANGESTORE ? 2 : 1;
-    const bool is_by_rank = (read.options & (KV_BY_SCORE | KV_BY_NAME)) == 0;
+    const bool is_by_rank = (read.options & (ZRANGE_BYSCORE | ZRANGE_BYLEX)) == 0;
     int64_t ranks[2] = { 0, 0 };
 
     if (error != NULL)
@@ -139,7 +141,7 @@ MAKER(make_range)
     if (is_by_rank && read.numbers[1] != -1)
         return "ERR syntax error, LIMIT is only supported in combination with either BYSCORE or "
                "BYLEX";
-    if ((read.options & KV_BY_NAME) != 0 && (read.options & KV_WITH_VALUES) != 0)
+    if ((read.options & ZRANGE_BYLEX) != 0 && (read.options & KV_WITH_VALUES) != 0)
         return "ERR syntax error, WITHSCORES not supported in combination with BYLEX";
     op_begin(input, scratch, read.opcode);
     scratch->op.options = read.options;
@@ -148,9 +150,9 @@ MAKER(make_range)
         command_add_copy(scratch, ARGUMENT(1 + i));
     for (uint32_t i = 0; i < 2 && error == NULL; i++) {
         const struct kv_argument *bound = ARGUMENT(1 + keys + i);
-        if ((read.options & KV_BY_SCORE) != 0)
+        if ((read.options & ZRANGE_BYSCORE) != 0)
             error = add_score_bound(scratch, bound);
-        else if ((read.options & KV_BY_NAME) != 0)
+        else if ((read.options & ZRANGE_BYLEX) != 0)
             error = add_name_bound(scratch, bound);
         else if (!argument_number(bound, &ranks[i]))
             error = command_no_number;
@@ -199,7 +201,7 @@ static const char *read_options(const struct command *command, const struct comm
     return NULL;
 }
 
-MAKER(make_zcombine)
+static MAKER(make_zcombine)
 {
     static const struct kv_argument one = { (const uint8_t *)"1", 1 };
     static const struct kv_argument nothing = { (const uint8_t *)"", 0 };
@@ -236,3 +238,115 @@ MAKER(make_zcombine)
     }
     return op_make(scratch, request);
 }
+
+const struct command zset_commands[] = {
+    { "bzmpop", "timeout numkeys key* (MIN|MAX) [COUNT pieces]", OP(ZMPOP), BLOCKING, "sorted-set",
+      "7.0.0", "pop members from the first sorted set that has any, or block until one has: COUNT",
+      .bits = BITS(0, ZPOP_MAX, 0), .make = make_pop },
+    { "bzpopmax", "key+ timeout", OP(ZMPOP), FAST | BLOCKING, "sorted-set", "5.0.0",
+      "pop a sorted set's member with the highest score, or block until there is one",
+      .options = ZPOP_MAX },
+    { "bzpopmin", "key+ timeout", OP(ZMPOP), FAST | BLOCKING, "sorted-set", "5.0.0",
+      "pop a sorted set's member with the lowest score, or block until there is one" },
+    { "zadd", "key value value+", OP(ZADD), FAST, "sorted-set", "1.2.0",
+      "add members to a sorted set, or change their scores: NX XX GT LT CH INCR",
+      .make = make_zadd },
+    { "zcard", "key", OP(ZCARD), FAST, "sorted-set", "1.2.0", "count the members of a sorted set" },
+    { "zcount", "key value value", OP(ZCOUNT), FAST, "sorted-set", "2.0.0",
+      "count the members of a sorted set between two scores", .options = ZRANGE_BYSCORE,
+      .numbers = { 0, -1 }, .make = make_range },
+    { "zdiff", "numkeys key* [value+]", OP(ZCOMBINE), 0, "sorted-set", "6.2.0",
+      "return the members of the first sorted set that no other has: WITHSCORES",
+      .numbers = { KV_SETS_SUBTRACT }, .make = make_zcombine },
+    { "zdiffstore", "key numkeys key*", OP(ZSTORE), 0, "sorted-set", "6.2.0",
+      "store the members of the first sorted set that no other has",
+      .numbers = { KV_SETS_SUBTRACT }, .make = make_zcombine },
+    { "zincrby", "key value value", OP(ZADD), FAST, "sorted-set", "1.2.0",
+      "add a number to the score of a member of a sorted set", .options = ZADD_INCR,
+      .make = make_zadd, .acl_access = OP_READS },
+    { "zinter", "numkeys key* [value+]", OP(ZCOMBINE), 0, "sorted-set", "6.2.0",
+      "return the members that several sorted sets have in common: WEIGHTS AGGREGATE WITHSCORES",
+      .numbers = { KV_SETS_INTERSECT }, .make = make_zcombine },
+    { "zintercard", "numsets key* [LIMIT limit]", OP(ZINTERCARD), 0, "sorted-set", "7.0.0",
+      "count the members that several sorted sets have in common: LIMIT", .bits = BITS(0),
+      .make = make_sintercard },
+    { "zinterstore", "key numkeys key* [value+]", OP(ZSTORE), 0, "sorted-set", "2.0.0",
+      "store the members that several sorted sets have in common: WEIGHTS AGGREGATE",
+      .numbers = { KV_SETS_INTERSECT }, .make = make_zcombine },
+    { "zlexcount", "key value value", OP(ZCOUNT), FAST, "sorted-set", "2.8.9",
+      "count the members of a sorted set between two names", .options = ZRANGE_BYLEX,
+      .numbers = { 0, -1 }, .make = make_range },
+    { "zmpop", "numkeys key* (MIN|MAX) [COUNT pieces]", OP(ZMPOP), 0, "sorted-set", "7.0.0",
+      "pop members from the first sorted set that has any: COUNT", .bits = BITS(0, ZPOP_MAX, 0),
+      .make = make_pop },
+    { "zmscore", "key value+", OP(ZMSCORE), FAST, "sorted-set", "6.2.0",
+      "return the scores of several members of a sorted set" },
+    { "zpopmax", "key [pops]", OP(ZPOP), FAST, "sorted-set", "5.0.0",
+      "pop the members of a sorted set with the highest scores", .options = ZPOP_MAX,
+      .make = make_pop },
+    { "zpopmin", "key [pops]", OP(ZPOP), FAST, "sorted-set", "5.0.0",
+      "pop the members of a sorted set with the lowest scores", .make = make_pop },
+    { "zrandmember", "key random [picks [WITHSCORES]]", OP(ZRANDMEMBER), 0, "sorted-set", "6.2.0",
+      "return random members of a sorted set: WITHSCORES", .make = make_hrandfield },
+    { "zrange", "key value value [BYSCORE|BYLEX] [REV] [LIMIT number number] [WITHSCORES]",
+      OP(ZRANGE), 0, "sorted-set", "1.2.0",
+      "return the members of a sorted set between two ranks, scores or names: "
+      "BYSCORE BYLEX REV LIMIT WITHSCORES",
+      .numbers = { 0, -1 },
+      .bits = BITS(ZRANGE_BYSCORE, ZRANGE_BYLEX, ZRANGE_REV, 0, KV_WITH_VALUES),
+      .make = make_range },
+    { "zrangebylex", "key value value [LIMIT number number]", OP(ZRANGE), 0, "sorted-set", "2.8.9",
+      "return the members of a sorted set between two names: LIMIT", .options = ZRANGE_BYLEX,
+      .numbers = { 0, -1 }, .bits = BITS(0), .make = make_range },
+    { "zrangebyscore", "key value value [WITHSCORES] [LIMIT number number]", OP(ZRANGE), 0,
+      "sorted-set", "1.0.5",
+      "return the members of a sorted set between two scores: WITHSCORES LIMIT",
+      .options = ZRANGE_BYSCORE, .numbers = { 0, -1 }, .bits = BITS(KV_WITH_VALUES, 0),
+      .make = make_range },
+    { "zrangestore", "key key value value [BYSCORE|BYLEX] [REV] [LIMIT number number]",
+      OP(ZRANGESTORE), 0, "sorted-set", "6.2.0",
+      "store the members of a sorted set between two ranks, scores or names: "
+      "BYSCORE BYLEX REV LIMIT",
+      .numbers = { 0, -1 }, .bits = BITS(ZRANGE_BYSCORE, ZRANGE_BYLEX, ZRANGE_REV, 0),
+      .make = make_range },
+    { "zrank", "key value", OP(ZRANK), FAST, "sorted-set", "2.0.0",
+      "return the rank of a member of a sorted set, from the lowest score up" },
+    { "zrem", "key value+", OP(ZREM), FAST, "sorted-set", "1.2.0",
+      "remove members from a sorted set" },
+    { "zremrangebylex", "key value value", OP(ZREMRANGE), 0, "sorted-set", "2.8.9",
+      "remove the members of a sorted set between two names", .options = ZRANGE_BYLEX,
+      .numbers = { 0, -1 }, .make = make_range },
+    { "zremrangebyrank", "key value value", OP(ZREMRANGE), 0, "sorted-set", "2.0.0",
+      "remove the members of a sorted set between two ranks", .numbers = { 0, -1 },
+      .make = make_range },
+    { "zremrangebyscore", "key value value", OP(ZREMRANGE), 0, "sorted-set", "1.2.0",
+      "remove the members of a sorted set between two scores", .options = ZRANGE_BYSCORE,
+      .numbers = { 0, -1 }, .make = make_range },
+    { "zrevrange", "key value value [WITHSCORES]", OP(ZRANGE), 0, "sorted-set", "1.2.0",
+      "return the members of a sorted set between two ranks, highest score first: WITHSCORES",
+      .options = ZRANGE_REV, .numbers = { 0, -1 }, .bits = BITS(KV_WITH_VALUES),
+      .make = make_range },
+    { "zrevrangebylex", "key value value [LIMIT number number]", OP(ZRANGE), 0, "sorted-set",
+      "2.8.9", "return the members of a sorted set between two names, last name first: LIMIT",
+      .options = ZRANGE_BYLEX | ZRANGE_REV, .numbers = { 0, -1 }, .bits = BITS(0),
+      .make = make_range },
+    { "zrevrangebyscore", "key value value [WITHSCORES] [LIMIT number number]", OP(ZRANGE), 0,
+      "sorted-set", "2.2.0",
+      "return the members of a sorted set between two scores, highest first: WITHSCORES LIMIT",
+      .options = ZRANGE_BYSCORE | ZRANGE_REV, .numbers = { 0, -1 }, .bits = BITS(KV_WITH_VALUES, 0),
+      .make = make_range },
+    { "zrevrank", "key value", OP(ZRANK), FAST, "sorted-set", "2.0.0",
+      "return the rank of a member of a sorted set, from the highest score down",
+      .options = ZRANK_REV },
+    { "zscan", "key cursor [MATCH value] [COUNT count]", OP(ZSCAN), 0, "sorted-set", "2.8.0",
+      "return some members of a sorted set, and a cursor for the next ones: MATCH COUNT",
+      .numbers = { 0, 10 }, .bits = BITS(0, 0) },
+    { "zscore", "key value", OP(ZSCORE), FAST, "sorted-set", "1.2.0",
+      "return the score of a member of a sorted set" },
+    { "zunion", "numkeys key* [value+]", OP(ZCOMBINE), 0, "sorted-set", "6.2.0",
+      "return the members that any of several sorted sets has: WEIGHTS AGGREGATE WITHSCORES",
+      .numbers = { KV_SETS_UNITE }, .make = make_zcombine },
+    { "zunionstore", "key numkeys key* [value+]", OP(ZSTORE), 0, "sorted-set", "2.0.0",
+      "store the members that any of several sorted sets has: WEIGHTS AGGREGATE",
+      .numbers = { KV_SETS_UNITE }, .make = make_zcombine },
+};

@@ -13,7 +13,7 @@
 #include <stdbool.h>
 #include <stdint.h>
 
-#include "kv/op/op.h"
+#include "kv/kv.h"
 
 #define KEYSPACE_SETTING "notify-keyspace-events"
 #define KEYSPACE_TEXT_MAX 16

@@ -6,6 +6,7 @@
 #include <string.h>
 
 #include "kv/base/glob.h"
+#include "kv/types/pubsub.h"
 #include "server/base/endian.h"
 #include "server/client/redis/pubsub/keyspace_events.h"
 #include "server/client/redis/state.h"

@@ -50,9 +50,9 @@ static uint64_t bytes_of(uint64_t size, uint32_t keys)
 /* An upper bound on the number of keys that a blocking op names. */
 static uint32_t keys_of(const struct kv_op *op)
 {
-    return op->opcode == KV_OP_XREAD        ? op->count / 2
-           : op->opcode == KV_OP_XREADGROUP ? op->count / 4
-                                            : op->count;
+    const struct op_arguments *arguments = &kv_op_def(op->opcode)->arguments;
+
+    return arguments->repeats_key ? op->count / arguments->repeat : op->count;
 }
 
 struct blocked_client *blocked_add(struct node *node, const struct kv_op *op)

@@ -39,7 +39,7 @@
 #include <stdbool.h>
 #include <stdint.h>
 
-#include "kv/record.h"
+#include "kv/kv.h"
 #include "server/base/buffer.h"
 #include "server/base/heap.h"
 #include "server/base/list.h"

@@ -7,7 +7,7 @@
 #include <stdbool.h>
 #include <stdint.h>
 
-#include "kv/op/op.h"
+#include "kv/kv.h"
 #include "server/base/heap.h"
 #include "server/base/list.h"
 

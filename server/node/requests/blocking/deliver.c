@@ -76,24 +76,23 @@ static void add_argument(struct buffer *arguments, const struct kv_argument *arg
 static void put_part_back(struct node *node, const struct kv_op *popped, const struct taken *taken,
                           uint32_t begin, uint32_t end)
 {
-    const bool is_sorted = popped->opcode == KV_OP_ZMPOP;
+    const struct op_blocks *blocks = &kv_op_def(popped->opcode)->blocks;
+    const bool is_sorted = blocks->on == OP_ON_ZSET;
     const int64_t expires_unix_ms = node->blocking.expires_unix_ms;
     struct buffer arguments = { 0 };
 
     add_argument(&arguments, &taken->arguments[0]);
     for (uint32_t i = 0; i < end - begin; i++)
         add_argument(&arguments, &taken->arguments[is_sorted ? begin + i : end - 1 - i]);
-    const struct kv_op op = {
-        .opcode = is_sorted ? KV_OP_ZADD : KV_OP_LPUSH,
-        .options = (is_sorted ? KV_IF_ABSENT : popped->options & KV_AT_RIGHT) |
-                   (expires_unix_ms > 0 ? KV_AT_UNIX : 0),
-        .value_max = KV_VALUE_SIZE_MAX,
-        .numbers = { expires_unix_ms > 0 ? expires_unix_ms : 0 },
-        .database = popped->database,
-        .count = 1 + end - begin,
-        .arguments = buffer_front(&arguments),
-        .arguments_size = arguments.size,
-    };
+    struct kv_op op = blocks->put_back(popped);
+    if (expires_unix_ms > 0) {
+        op.options |= KV_AT_UNIX;
+        op.numbers[0] = expires_unix_ms;
+    }
+    op.value_max = KV_VALUE_SIZE_MAX;
+    op.count = 1 + end - begin;
+    op.arguments = buffer_front(&arguments);
+    op.arguments_size = arguments.size;
     add_first(node, &op);
     buffer_release(&arguments);
 }
@@ -101,10 +100,11 @@ static void put_part_back(struct node *node, const struct kv_op *popped, const s
 static void put_back(struct node *node, const struct kv_record *record)
 {
     const struct kv_op popped = kv_record_op(record);
-    const bool is_sorted = popped.opcode == KV_OP_ZMPOP;
+    const struct op_blocks *blocks = &kv_op_def(popped.opcode)->blocks;
+    const bool is_sorted = blocks->on == OP_ON_ZSET;
     struct taken taken = { 0 };
 
-    if (popped.opcode != KV_OP_LMPOP && !is_sorted)
+    if (blocks->put_back == NULL)
         return;
     read_taken(&node->blocking.reply, is_sorted, &taken);
     for (uint32_t begin = 1, end = 1; begin < taken.count; begin = end) {
@@ -159,7 +159,7 @@ static int64_t expiry_of(const struct node *node, const struct kv_record *record
     struct kv_argument key;
     size_t offset = 0;
 
-    if (taking.opcode != KV_OP_LMPOP && taking.opcode != KV_OP_ZMPOP)
+    if (kv_op_def(taking.opcode)->blocks.put_back == NULL)
         return NO_KEY;
     while (expires_unix_ms == NO_KEY && kv_op_next(&taking, &offset, &key)) {
         struct kv_op expiry = { .opcode = KV_OP_TTL,
@@ -183,7 +183,7 @@ static bool is_wrong_source(const struct node *node, const struct kv_record *rec
     struct kv_argument from = { 0 };
     size_t offset = 0;
 
-    if (move.opcode != KV_OP_LMOVE || (record->sequence & BLOCKED_FAILS_ON_WRONG_TYPE) != 0)
+    if (!kv_op_moves_element(&move) || (record->sequence & BLOCKED_FAILS_ON_WRONG_TYPE) != 0)
         return (record->sequence & BLOCKED_FAILS_ON_WRONG_TYPE) == 0;
     (void)kv_op_next(&move, &offset, &from);
     kv_op_add(&length, from.bytes, from.size);

@@ -5,6 +5,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "kv/types/stream_group.h"
 #include "raft/disks.h"
 #include "server/node/requests/blocking/registration.h"
 #include "server/node/state.h"
@@ -25,10 +26,14 @@ void node_leader_queue_init(struct node_leader_queue *queue)
 
 enum blocked_key_kind leader_kind_of(enum kv_opcode opcode)
 {
-    return opcode == KV_OP_XREADGROUP                      ? BLOCKED_ON_GROUP
-           : opcode == KV_OP_XADD                          ? BLOCKED_ON_GROUPS
-           : opcode == KV_OP_ZMPOP || opcode == KV_OP_ZADD ? BLOCKED_ON_ZSET
-                                                           : BLOCKED_ON_LIST;
+    const struct kv_op_def *def = kv_op_def(opcode);
+
+    if (def->blocks.on == OP_ON_GROUP)
+        return BLOCKED_ON_GROUP;
+    if (def->wakes.on == OP_ON_GROUP)
+        return BLOCKED_ON_GROUPS; /* a new entry is for all groups of its stream */
+    return def->blocks.on == OP_ON_ZSET || def->wakes.on == OP_ON_ZSET ? BLOCKED_ON_ZSET
+                                                                       : BLOCKED_ON_LIST;
 }
 
 void node_leader_queue_changed(struct node *node, struct blocked_key *key)
@@ -154,17 +159,7 @@ struct registration *node_leader_queue_find(const struct node *node, const struc
 /* How many keys the op may pop from. An op that puts elements back has none. */
 static uint32_t count_keys(const struct kv_op *op)
 {
-    switch (op->opcode) {
-    case KV_OP_LMOVE:
-        return 1;
-    case KV_OP_LMPOP:
-    case KV_OP_ZMPOP:
-        return op->count;
-    case KV_OP_XREADGROUP:
-        return op->count / GROUP_ARGUMENTS;
-    default:
-        return 0;
-    }
+    return kv_op_def(op->opcode)->blocks.on == OP_ON_STREAM ? 0 : kv_op_blocking_keys(op);
 }
 
 /* Takes a reference to the entry of the op's next key, and advances `offset`. */
@@ -229,7 +224,7 @@ static void add(struct node *node, struct origin *origin, const struct peer_bloc
     *registration = (struct registration){ .origin = origin,
                                            .number = message->number,
                                            .after = node->raft.commit_index,
-                                           .moves = op->opcode == KV_OP_LMOVE,
+                                           .moves = kv_op_moves_element(op),
                                            .key_count = count,
                                            .size = size,
                                            .op = (uint8_t *)(registration->keys + count) };
@@ -557,7 +552,7 @@ void node_leader_queue_forgotten(struct node *node, const struct kv_record *reco
         !node_has_blocked_keys(node))
         return;
     const struct kv_op op = kv_record_op(record);
-    const uint32_t step = op.opcode == KV_OP_XREADGROUP ? GROUP_ARGUMENTS : 1;
+    const uint32_t step = kv_op_def(op.opcode)->blocks.on == OP_ON_GROUP ? GROUP_ARGUMENTS : 1;
     for (uint32_t i = 0; i < step * count_keys(&op) && kv_op_next(&op, &offset, &name); i++)
         if (i % step == 0)
             node_key_changed(node, op.database, &name);

@@ -34,8 +34,7 @@
 #include <stdbool.h>
 #include <stdint.h>
 
-#include "kv/op/op.h"
-#include "kv/record.h"
+#include "kv/kv.h"
 #include "raft/raft.h"
 #include "server/base/buffer.h"
 #include "server/base/list.h"

@@ -9,7 +9,7 @@ static bool log_record(struct node *node, const struct kv_record *record, const 
 {
     const struct kv_in_flight in_flight = node_in_flight(node);
     const struct kv_cost no_cost = { 0 };
-    const enum kv_opcode opcode = record->op->opcode;
+    const struct kv_op_def *def = kv_op_def(record->op->opcode);
     enum reply_error error;
     struct kv_cost cost;
 
@@ -20,7 +20,7 @@ static bool log_record(struct node *node, const struct kv_record *record, const 
         node_large_is_next(node) || !node_fits_batch(node, record, &cost))
         return false;
     /* Elements that are put back were in the store before, so they may exceed StoreBytes. */
-    const bool puts_back = opcode == KV_OP_LPUSH || opcode == KV_OP_ZADD;
+    const bool puts_back = def->wakes.on != OP_NOT_BLOCKED && def->blocks.on == OP_NOT_BLOCKED;
     const char *full = node_why_full(node, record, puts_back ? &no_cost : &cost, &error);
     if (full == NULL)
         node_add_own(node, record, &cost);
@@ -55,7 +55,7 @@ static struct kv_op pop_for(const struct registration *registration, const struc
     struct kv_op op;
 
     kv_op_read(registration->op, registration->size, &op);
-    if (key == NULL || op.opcode == KV_OP_LMOVE)
+    if (key == NULL || kv_op_moves_element(&op))
         return op;
     if (key->kind == BLOCKED_ON_GROUP) {
         narrow_to_key(&op, registration, key);
@@ -107,9 +107,9 @@ static int64_t most_of(const struct registration *registration)
     struct kv_op op;
 
     kv_op_read(registration->op, registration->size, &op);
-    if (op.opcode == KV_OP_XREADGROUP)
+    if (kv_op_def(op.opcode)->blocks.on == OP_ON_GROUP)
         return op.numbers[0] > 0 ? op.numbers[0] : INT64_MAX;
-    return (op.options & KV_TO_GIVEN) != 0 ? op.numbers[1] : 1;
+    return op_count_given(&op);
 }
 
 static struct registration *oldest_at(const struct blocked_key *key)
@@ -155,18 +155,12 @@ static bool wake_oldest(struct node *node, struct blocked_key *key, int64_t coun
  * as none, since clients block only on lists and sorted sets that do not exist. */
 static uint32_t count_pushed(const struct kv_op *op, uint32_t *key_position)
 {
-    *key_position = op->opcode == KV_OP_LMOVE;
-    switch (op->opcode) {
-    case KV_OP_LPUSH:
-        return (op->options & KV_IF_PRESENT) != 0 ? 0 : op->count - 1;
-    case KV_OP_ZADD:
-        return (op->options & KV_IF_PRESENT) != 0 ? 0 : (op->count - 1) / 2;
-    case KV_OP_LMOVE:
-    case KV_OP_XADD:
-        return 1;
-    default:
+    const struct op_wakes *wakes = &kv_op_def(op->opcode)->wakes;
+
+    *key_position = wakes->key;
+    if (wakes->on == OP_NOT_BLOCKED)
         return 0;
-    }
+    return wakes->count != NULL ? wakes->count(op) : 1;
 }
 
 /* Wakes clients for `count` pushed elements. If the push may add nothing, the pops after it may
@@ -218,15 +212,15 @@ void node_wake_after(struct node *node, const struct kv_op *op)
 
     if (!node_has_blocked_keys(node))
         return;
-    if (op->opcode != KV_OP_MULTI) {
-        wake_after(node, op, op->opcode != KV_OP_LMOVE);
+    if (!kv_op_is_multi(op)) {
+        wake_after(node, op, !kv_op_moves_element(op));
         return;
     }
     const uint64_t watched = (uint64_t)op->numbers[0];
     for (uint32_t i = 0; kv_op_next(op, &offset, &item); i++) {
         steps_add_bytes(&node->steps, item.size);
         if (i >= 2 * watched && kv_op_decode(item.bytes, item.size, &one))
-            wake_after(node, &one, watched == 0 && one.opcode != KV_OP_LMOVE);
+            wake_after(node, &one, watched == 0 && !kv_op_moves_element(&one));
     }
 }
 

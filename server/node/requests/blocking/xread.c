@@ -3,6 +3,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "kv/types/stream.h"
 #include "server/node/state.h"
 
 #define ID_SIZE 16
@@ -51,7 +52,7 @@ struct request node_first_xread(const struct node *node, const struct request *r
     struct request read = *request;
 
     read.type = REQUEST_OP;
-    read.op.options |= KV_OR_IDS;
+    read.op.options |= XREAD_OR_IDS;
     read.op.numbers[1] = (int64_t)node_block_due_ns(node, request);
     return read;
 }

@@ -7,7 +7,8 @@
  * (blocked_clients.h). */
 #pragma once
 
-#include "kv/op/op.h"
+#include "kv/kv.h"
+#include "kv/types/stream.h"
 #include "server/client/client.h"
 #include "server/node/requests/blocking/blocked_keys.h"
 #include "server/node/requests/pending_list.h"
@@ -28,7 +29,7 @@ bool node_xread_or_block(struct node *node, const struct pending_request *pendin
                          const struct kv_op *op, uint64_t clock_ms);
 static inline bool node_may_block(const struct kv_op *op)
 {
-    return op->opcode == KV_OP_XREAD && (op->options & KV_OR_IDS) != 0;
+    return xread_may_block(op);
 }
 void node_wake_readers(struct node *node, struct blocked_key *key);
 void node_drop_readers(struct node *node, struct blocked_client *blocked);

@@ -116,8 +116,8 @@ static void keep_logged_reply(struct forward_queue *queue, const struct kv_recor
         ;
     size_t before = queue->kept.size;
     offset = 0;
-    if (op.opcode != KV_OP_MULTI || !kv_op_decode(item.bytes, item.size, &last) ||
-        last.opcode != KV_OP_LITERAL || !kv_op_next(&last, &offset, &literal)) {
+    if (!kv_op_is_multi(&op) || !kv_op_decode(item.bytes, item.size, &last) ||
+        !kv_op_is_literal(&last) || !kv_op_next(&last, &offset, &literal)) {
         forward_queue_at(queue, queue->seen)->outcome = FORWARDED_REPLY_LOST;
         return;
     }
@@ -133,7 +133,7 @@ static bool ran_as_script(const struct node *node, const struct forward_queue *q
     const struct kv_op op = kv_record_op(record);
     struct request request;
 
-    if (op.opcode != KV_OP_MULTI || queue != &node->forward.queues[QUEUE_REQUESTS])
+    if (!kv_op_is_multi(&op) || queue != &node->forward.queues[QUEUE_REQUESTS])
         return false;
     forward_codec_read_request(buffer_front(&queue->requests) + queue->seen_bytes, &request);
     return request.op.arguments_size != op.arguments_size ||
@@ -170,8 +170,8 @@ static bool only_moves_clock(const struct kv_record *record)
     struct kv_op only;
     size_t offset = 0;
 
-    return op.opcode == KV_OP_MULTI && op.count == 1 && kv_op_next(&op, &offset, &item) &&
-           kv_op_decode(item.bytes, item.size, &only) && only.opcode == KV_OP_LITERAL;
+    return kv_op_is_multi(&op) && op.count == 1 && kv_op_next(&op, &offset, &item) &&
+           kv_op_decode(item.bytes, item.size, &only) && kv_op_is_literal(&only);
 }
 
 /* Finds the queue with the forwarded request that became this record, and the request's number. */

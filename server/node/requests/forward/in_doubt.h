@@ -38,7 +38,7 @@
 #include <stdbool.h>
 #include <stdint.h>
 
-#include "kv/record.h"
+#include "kv/kv.h"
 #include "server/node/requests/forward/queue.h"
 
 struct node;

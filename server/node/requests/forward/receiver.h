@@ -16,7 +16,7 @@
 #include <stddef.h>
 #include <stdint.h>
 
-#include "kv/record.h"
+#include "kv/kv.h"
 #include "raft/raft.h"
 #include "server/peer/channel.h"
 

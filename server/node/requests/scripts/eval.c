@@ -64,7 +64,7 @@ static void run_one(struct node *node, const struct kv_op *op, struct buffer *re
     node->scripts.run.runs_script = is_script(op);
     if (is_script(op))
         run_script(node, op, reply);
-    else if (kv_op_is_valid(op) && op->opcode != KV_OP_MULTI && op->opcode != KV_OP_SET_UNIX_TIME)
+    else if (kv_op_is_valid(op) && !kv_op_has_flag(op, OP_NOT_IN_SCRIPTS))
         node_script_execute(node, op, reply);
     else
         answer_put_error(reply, "ERR the leader does not know what it is asked: upgrade it");
@@ -115,7 +115,7 @@ static void run_multi(struct node *node, const struct kv_op *op, struct buffer *
 
 void node_run_script(struct node *node, const struct kv_op *op, struct buffer *reply)
 {
-    if (op->opcode == KV_OP_MULTI && op->numbers[0] >= 0 && op->numbers[0] <= op->count / 2)
+    if (kv_op_is_multi(op) && op->numbers[0] >= 0 && op->numbers[0] <= op->count / 2)
         run_multi(node, op, reply);
     else
         run_one(node, op, reply);

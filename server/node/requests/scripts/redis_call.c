@@ -78,8 +78,8 @@ static struct kv_cost lower_growth(const struct node *node, struct kv_cost cost,
 static uint64_t unheld_by(const struct node *node, const struct kv_op *op,
                           const struct kv_cost *cost)
 {
-    if (op->opcode != KV_OP_FLUSHDB)
-        return op->opcode == KV_OP_COPY ? cost->grown : 0;
+    if (!kv_op_has_flag(op, OP_FLUSHES))
+        return kv_op_has_flag(op, OP_SHARES_PAGES) ? cost->grown : 0;
     const struct kv_overlay_bytes bytes = kv_overlay_bytes(node->scripts.overlay);
     return bytes.keys + bytes.pages;
 }

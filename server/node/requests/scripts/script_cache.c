@@ -78,8 +78,8 @@ const char *node_resolve_scripts(struct node *node, const struct request *reques
 
     node_make_interpreter(node);
     *resolved = *request;
-    error = op->opcode == KV_OP_MULTI ? resolve_multi(node, op, resolved)
-                                      : resolve_one(node, op, &node->scripts.whole, &resolved->op);
+    error = kv_op_is_multi(op) ? resolve_multi(node, op, resolved)
+                               : resolve_one(node, op, &node->scripts.whole, &resolved->op);
     resolved->noreply = request->noreply;
     resolved->acl_hash = request->acl_hash;
     if (error == NULL && node->identity.feature_level < ENTRY_LEVEL_0_3 &&

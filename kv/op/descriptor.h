@@ -1,0 +1,169 @@
+/* Descriptors: all that the rest of raftkv knows about an op. Each stands beside the op's function, in
+ * the file of its type:
+ *
+ *     OP_DEFINE(APPEND, LEVEL(3), ACL(OP_WRITES), .name = "append", .types = OP_TYPE_STRING,
+ *               .arguments = { .keys = 1, .values = 1 }, .apply = append, .cost = append_cost,
+ *               .event = { KV_EVENT_STRING, "append" });
+ *
+ * The comment above it reads "arguments; numbers -> reply". An op without LEVEL() or ACL() does not
+ * compile, and an opcode without a descriptor does not link. Other fields may be left out. */
+#pragma once
+
+#include "kv/op/cost_terms.h"
+#include "kv/op/op.h"
+#include "kv/store/event.h"
+
+struct op_context;
+struct estimate;
+
+typedef void op_write_fn(struct kv *kv, const struct op_context *ctx);
+typedef void op_read_fn(const struct kv *kv, const struct op_context *ctx);
+typedef void op_cost_fn(const struct estimate *estimate);
+
+/* What a user's ACL must allow, as Redis sees it. */
+enum {
+    OP_READS = 0x01,  /* the reply shows the key's value, or depends on it */
+    OP_WRITES = 0x02, /* the op changes the key */
+    OP_UPDATES = OP_READS | OP_WRITES,
+    OP_METADATA = 0x04,     /* the reply shows only a size or a type: either permission will do */
+    OP_ON_ALL_KEYS = 0x08,  /* with the above: the user needs that permission for the pattern "*" */
+    OP_LISTS_KEYS = 0x10,   /* the user's key patterns are added to the op, and filter its reply */
+    OP_ON_CHANNEL = 0x20,   /* the first argument is a Pub/Sub channel */
+    OP_WITHOUT_KEYS = 0x40, /* the permission to run the command is enough */
+};
+
+/* The types that the values of an op's keys may have. Any other is a WRONGTYPE error. */
+#define OP_TYPE(type) (1u << (type))
+#define OP_TYPE_STRING OP_TYPE(KV_TYPE_STRING)
+#define OP_TYPE_LIST OP_TYPE(KV_TYPE_LIST)
+#define OP_TYPE_SET OP_TYPE(KV_TYPE_SET)
+#define OP_TYPE_ZSET OP_TYPE(KV_TYPE_ZSET)
+#define OP_TYPE_HASH OP_TYPE(KV_TYPE_HASH)
+#define OP_TYPE_STREAM OP_TYPE(KV_TYPE_STREAM)
+
+enum {
+    OP_DENYOOM = 1 << 0,     /* it can add keys, or make values longer */
+    OP_COPIES = 1 << 1,      /* it copies stored values, so what it adds depends on their size */
+    OP_LARGE_REPLY = 1 << 2, /* its reply may be far longer than one value */
+    /* Exceptions from the check of types. */
+    OP_STORES = 1 << 3,            /* it replaces its first key, which may have any type */
+    OP_NEEDS_SOURCE = 1 << 4,      /* if its first key is missing, it looks at no other */
+    OP_TAKES_FIRST_FOUND = 1 << 5, /* it looks at no key after the first that exists */
+    OP_READS_FEED = 1 << 6,        /* it can also read the change feed, as a stream */
+    /* Keyspace notifications, as in Redis. */
+    OP_NOTIFIES_NEW = 1 << 7,    /* `new` is sent even if the key that it writes has existed */
+    OP_NOTIFIES_NO_DEL = 1 << 8, /* `del` is not sent for the key that it removes */
+    /* For overlays, frozen collections and the node. */
+    OP_SEARCHES_KEYSPACE = 1 << 9, /* it reads the keys of a database, and names none */
+    OP_FLUSHES = 1 << 10,          /* it empties databases */
+    OP_SHARES_PAGES = 1 << 11, /* its copy of a collection takes no memory until either changes */
+    OP_NOT_IN_SCRIPTS = 1 << 12,
+    OP_NOT_FROZEN = 1 << 13, /* it reads the live store, even if the client has frozen its key */
+    OP_CHANGES_USERS = 1 << 14,
+};
+
+/* The arguments of an op, in this order: `keys` keys and `values` other arguments; then either up to
+ * `optional` more, or one or more groups of `repeat`. */
+#define OP_MANY UINT32_MAX
+struct op_arguments {
+    uint8_t keys, values, repeat;
+    bool repeats_key; /* each group begins with a key */
+    uint32_t optional;
+};
+
+/* The values that one of an op's two numbers may have. */
+enum op_number {
+    OP_UNUSED, /* 0 */
+    OP_INTEGER,
+    OP_NEGATABLE, /* any but INT64_MIN */
+    OP_NATURAL,   /* 0 or more */
+    OP_BOOLEAN,   /* 0 or 1 */
+    OP_ONE_OF_3,  /* 0 to 2 */
+    OP_ONE_OF_4,
+    OP_ONE_OF_5,
+    OP_TIME,          /* any, with an option of KV_AT_TIME; otherwise 0 */
+    OP_REQUIRED_TIME, /* any, with an option of KV_AT_TIME; or 0, with KV_AT_NEVER */
+    OP_DATABASE,
+};
+
+/* The class and the name of a keyspace notification. */
+struct op_event {
+    char type; /* KV_EVENT_… */
+    const char *name;
+};
+
+/* What a blocked client waits for. */
+enum op_blocked_on { OP_NOT_BLOCKED, OP_ON_LIST, OP_ON_ZSET, OP_ON_GROUP, OP_ON_STREAM };
+
+/* For an op that a client can block on. It waits for the key of each repeated group of arguments, or
+ * else for the first key. */
+struct op_blocks {
+    enum op_blocked_on on;
+    /* For pops whose client may be gone when they are applied: the op that puts the popped elements
+     * back, still without its arguments. Those are the key, then elements, or scores and members. */
+    struct kv_op (*put_back)(const struct kv_op *pop);
+};
+
+/* For a write that can serve blocked clients. */
+struct op_wakes {
+    enum op_blocked_on on;
+    uint8_t key;                               /* the index of the argument that gets elements */
+    uint32_t (*count)(const struct kv_op *op); /* how many, if that key is missing; NULL: 1 */
+};
+
+#define OP_RIVALS_MAX 3
+struct kv_op_def {
+    const char *name;    /* in metrics and in the node's log; NULL: no client sends this op */
+    uint8_t since_level; /* the first feature level whose nodes know the op (server/entry.h) */
+    /* What the user needs for the first argument, and for all other keys; 0: the same as for the first. */
+    uint8_t acl[2];
+    uint8_t types; /* 0: any */
+    uint16_t flags;
+
+    struct op_arguments arguments;
+    enum op_number numbers[2];
+    uint16_t options;               /* all that it allows */
+    uint16_t rivals[OP_RIVALS_MAX]; /* sets of options of which it allows at most one each */
+    /* The option that makes a write reply with the old value, as in SET GET. With it, the user needs
+     * OP_READS too. Without it, the key may have any type. */
+    uint16_t get_option;
+    bool (*is_valid)(const struct kv_op *op); /* checks what the fields above cannot express */
+    /* The database of its second key, if that may be another than the op's. */
+    uint32_t (*destination_database)(const struct kv_op *op);
+
+    /* One of these executes a valid op, whose keys have the right types. */
+    op_write_fn *apply;
+    op_read_fn *read;
+    op_cost_fn *cost;
+    /* For OP_LARGE_REPLY: a loose bound on the reply's size that is faster to find than its cost. */
+    uint64_t (*quick_reply_bound)(const struct kv *kv, const struct op_context *ctx);
+
+    /* The keyspace notification for each key that it writes. If that depends on the op or on the key,
+     * `notify` sends it instead; `version` is the key's new one. */
+    struct op_event event;
+    void (*notify)(const struct kv *kv, const struct kv_op *op, const struct kv_argument *key,
+                   uint64_t version);
+
+    struct op_blocks blocks;
+    struct op_wakes wakes;
+};
+
+#define OP_DEFINE(opcode, level, acl, ...) \
+    _Static_assert(OP_NEEDS_LEVEL_##level > 0, "an op needs its feature level"); \
+    _Static_assert(OP_NEEDS_ACL_##acl != 0, "an op needs its ACL"); \
+    const struct kv_op_def kv_op_def_##opcode = { OP_FIELD_##level, OP_FIELD_##acl, __VA_ARGS__ }
+#define OP_NEEDS_LEVEL_LEVEL(level) (level)
+#define OP_NEEDS_ACL_ACL(...) (OP_FIRST_OF(__VA_ARGS__, 0))
+#define OP_FIRST_OF(first, ...) first
+#define OP_FIELD_LEVEL(level) .since_level = (level)
+#define OP_FIELD_ACL(...) .acl = { __VA_ARGS__ }
+
+/* Whether argument `i` of such an op is a key. */
+static inline bool op_def_has_key_at(const struct kv_op_def *def, uint32_t i)
+{
+    const struct op_arguments *arguments = &def->arguments;
+    const uint32_t fixed = (uint32_t)arguments->keys + arguments->values;
+
+    return i < arguments->keys ||
+           (arguments->repeats_key && i >= fixed && (i - fixed) % arguments->repeat == 0);
+}

@@ -1,0 +1,282 @@
+/* Union, intersection and difference, of sets and of sorted sets. */
+#include "kv/types/set_algebra.h"
+
+#include "kv/collection/set_builder.h"
+#include "kv/types/elements.h"
+#include "kv/types/set.h"
+
+/* A set or a sorted set that a call combines with others. */
+struct source {
+    struct collection_value value;
+    double weight;
+};
+_Static_assert(sizeof(struct source) <= OP_SOURCE_BYTES, "the cost counts that");
+
+struct sources {
+    struct pages *pages;
+    enum kv_set_combination how;
+    enum kv_aggregate scores;
+    uint32_t count;
+    struct source *list;
+    uint32_t from; /* whose members are visited */
+    struct set_builder members;
+};
+
+/* Opens the sets that the call's arguments from `first` on name: `group` arguments each, the second
+ * of which is a weight. */
+static void open_sources(const struct kv *kv, const struct op_context *ctx, uint32_t first,
+                         uint32_t group, struct sources *sources)
+{
+    struct kv_argument argument;
+    struct found found;
+    size_t at = 0;
+
+    *sources = (struct sources){ .pages = kv->items.pages };
+    sources->count = ctx->op->count / group - first;
+    sources->list = (struct source *)memory_alloc(&sources->pages->memory,
+                                                  sources->count * sizeof *sources->list);
+    for (uint32_t i = 0; kv_op_next(ctx->op, &at, &argument); i++) {
+        if (i / group < first)
+            continue;
+        struct source *source = &sources->list[i / group - first];
+        if (i % group == 0) {
+            *source = (struct source){ { KV_TYPE_SET, false, (const uint8_t *)"", 0 }, 1 };
+            if (op_find(kv, &argument, &found))
+                source->value = kv_collection_of(&found.item);
+        } else {
+            source->weight = op_read_score(&argument);
+        }
+    }
+}
+
+static void close_sources(const struct sources *sources)
+{
+    memory_release(&sources->pages->memory, sources->list, sources->count * sizeof *sources->list);
+}
+
+/* Returns `set`. */
+static const struct collection *open_set(const struct sources *sources, uint32_t i,
+                                         struct collection *set)
+{
+    memory_step(&sources->pages->memory);
+    collection_open(set, sources->pages, &sources->list[i].value);
+    return set;
+}
+
+/* The set that has all members of the intersection, with the least others. */
+static uint32_t find_smallest(const struct sources *sources)
+{
+    uint32_t smallest = 0, least = UINT32_MAX;
+    struct collection set;
+
+    for (uint32_t i = 0; i < sources->count; i++) {
+        const uint32_t count = collection_count(open_set(sources, i, &set));
+        smallest = count < least ? i : smallest;
+        least = count < least ? count : least;
+    }
+    return smallest;
+}
+
+/* A member of a set has the score 1. */
+static double weighted(const struct source *source, const struct element *member)
+{
+    const bool is_set = source->value.type == KV_TYPE_SET;
+    const double score = source->weight * (is_set ? 1 : member->score);
+
+    return score == score ? score : 0; /* 0 times infinity */
+}
+
+/* Whether what one set has belongs to an intersection or a difference: looks it up in the others.
+ * Adds their scores. */
+static bool belongs(const struct sources *sources, struct element *member)
+{
+    const bool is_wanted = sources->how == KV_SETS_INTERSECT;
+    struct collection set;
+    struct element found;
+
+    for (uint32_t i = 0; i < sources->count; i++) {
+        if (i == sources->from)
+            continue;
+        if (collection_get(open_set(sources, i, &set), &member->name, &found) != is_wanted)
+            return false;
+        if (is_wanted)
+            member->score =
+                score_join(sources->scores, member->score, weighted(&sources->list[i], &found));
+    }
+    return true;
+}
+
+static void visit(void *context, const struct element *element)
+{
+    struct sources *sources = (struct sources *)context;
+    struct element member = { .name = element->name };
+
+    member.score = weighted(&sources->list[sources->from], element);
+    if (sources->how == KV_SETS_UNITE || belongs(sources, &member))
+        set_builder_add(&sources->members, &member);
+}
+
+/* What the members of set `i` take in the result, at most. Those of a set get a score if others have
+ * one. */
+static void make_room(const struct sources *sources, uint32_t i, enum kv_type type,
+                      struct set_builder_limits *room)
+{
+    struct collection set;
+    const uint64_t count = collection_count(open_set(sources, i, &set));
+
+    room->count += count;
+    room->bytes += collection_bytes(&set) + (set.type != type ? OP_SCORE_BYTES * count : 0);
+}
+
+/* Whether the entry has the work left for the sets from `sources->from` up to `end`. If not, answers
+ * with an error. Below level 5 all is allowed that can be counted. */
+static bool may_combine(const struct kv *kv, const struct op_context *ctx,
+                        const struct sources *sources, uint32_t end)
+{
+    const uint32_t others = sources->how == KV_SETS_UNITE ? 0 : sources->count - 1;
+    struct set_builder_limits all = { 0 };
+
+    for (uint32_t i = sources->from; i < end; i++)
+        make_room(sources, i, sources->list[i].value.type, &all);
+    if (all.count >= UINT32_MAX) {
+        work_refuse(ctx, KV_BOUND_WORK);
+        return false;
+    }
+    return work_take(
+        kv, ctx, work_to_build(all.count, all.bytes) + work_to_look(all.count, all.bytes, others));
+}
+
+/* A set that is named again adds nothing to a union without scores. An entry below level 5 may name
+ * one so often that no memory would hold all copies. */
+static bool is_repeated(const struct sources *sources, uint32_t i, enum kv_type type)
+{
+    return type == KV_TYPE_SET && sources->how == KV_SETS_UNITE && i > 0 &&
+           sources->list[i].value.bytes == sources->list[i - 1].value.bytes;
+}
+
+/* Visits the members of the sets from `sources->from` up to `end`. */
+static void build(struct sources *sources, uint32_t end, enum kv_type type,
+                  struct collection *result)
+{
+    struct set_builder_limits room = { 0 };
+    struct collection set;
+
+    for (uint32_t i = sources->from; i < end; i++)
+        if (!is_repeated(sources, i, type))
+            make_room(sources, i, type, &room);
+    set_builder_start(&sources->members, sources->pages, type, &room);
+    for (; sources->from < end; sources->from++)
+        if (!is_repeated(sources, sources->from, type))
+            collection_each(open_set(sources, sources->from, &set), visit, sources);
+    set_builder_end(&sources->members, sources->scores, result);
+}
+
+/* Of the members of one set, or of all if they are united. */
+bool sets_combine(const struct kv *kv, const struct op_context *ctx, uint32_t first,
+                  struct collection *result)
+{
+    const bool has_scores = op_takes_type(ctx, KV_TYPE_ZSET);
+    struct sources sources;
+
+    open_sources(kv, ctx, first, has_scores ? 2 : 1, &sources);
+    sources.how = (enum kv_set_combination)ctx->op->numbers[0];
+    sources.scores = (enum kv_aggregate)ctx->op->numbers[1];
+    sources.from = sources.how == KV_SETS_INTERSECT ? find_smallest(&sources) : 0;
+    const uint32_t end = sources.how == KV_SETS_UNITE ? sources.count : sources.from + 1;
+    const bool is_allowed = may_combine(kv, ctx, &sources, end);
+    if (is_allowed)
+        build(&sources, end, has_scores ? KV_TYPE_ZSET : KV_TYPE_SET, result);
+    close_sources(&sources);
+    return is_allowed;
+}
+
+/* With a limit it may end early, so only the members up to that are sure to be looked for. */
+void sets_count_common(const struct kv *kv, const struct op_context *ctx)
+{
+    const uint64_t most = ctx->op->numbers[0] > 0 ? (uint64_t)ctx->op->numbers[0] : UINT64_MAX;
+    const uint64_t work_max = work_left(kv, ctx);
+    uint64_t common = 0, work = 0;
+    struct sources sources;
+    struct collection set;
+    struct element member;
+    struct walk walk;
+
+    open_sources(kv, ctx, 0, 1, &sources);
+    sources.from = find_smallest(&sources);
+    const uint32_t count = collection_count(open_set(&sources, sources.from, &set));
+    const bool may_fit = work_to_look(count < most ? count : most, 0, sources.count) <= work_max;
+    collection_walk(&walk, &set, 0, count, false);
+    while (may_fit && common < most && work <= work_max && collection_next(&walk, &member)) {
+        common += belongs(&sources, &member);
+        work += work_to_look(1, member.name.size, sources.count);
+    }
+    work_count(kv, ctx, work);
+    if (may_fit && work <= work_max)
+        op_reply_number(ctx, (int64_t)common);
+    else
+        work_refuse(ctx, KV_BOUND_WORK);
+    close_sources(&sources);
+}
+
+void sets_store(struct kv *kv, const struct op_context *ctx)
+{
+    op_store_result(kv, ctx, sets_combine);
+}
+
+/* -- Costs ------------------------------------------------------------------------------------- */
+
+/* The sets that a call combines. With weights, the arguments are pairs. */
+struct combined {
+    uint32_t count;
+    struct measured sum, first, smallest; /* by count */
+};
+
+static struct combined measure_sets(const struct estimate *estimate, bool stores)
+{
+    const struct kv_op *op = estimate->op;
+    const uint32_t group = estimate->def->arguments.repeat;
+    struct combined sets = { .smallest.count = UINT64_MAX };
+    struct kv_argument key;
+    size_t at = 0;
+
+    for (uint32_t i = 0; kv_op_next(op, &at, &key); i++) {
+        if (i % group != 0 || (stores && i == 0))
+            continue;
+        const struct measured set = cost_measure(estimate, &key);
+        if (sets.count++ == 0)
+            sets.first = set;
+        if (set.count < sets.smallest.count)
+            sets.smallest = set;
+        sets.sum.count = work_times(1, sets.sum.count + set.count);
+        sets.sum.bytes = work_times(1, sets.sum.bytes + set.bytes);
+        sets.sum.longest = larger(sets.sum.longest, set.longest);
+    }
+    return sets;
+}
+
+/* Unless they are united, each member of one set is looked for in the others: of the first for a
+ * difference, of the smallest for an intersection. */
+void sets_cost(const struct estimate *estimate)
+{
+    const struct kv_op *op = estimate->op;
+    const bool stores = (estimate->def->flags & OP_STORES) != 0;
+    const bool counts = estimate->def->read == sets_count_common;
+    const int64_t how = counts ? KV_SETS_INTERSECT : op->numbers[0];
+    const struct combined sets = measure_sets(estimate, stores);
+    const struct measured *visited = how == KV_SETS_UNITE       ? &sets.sum
+                                     : how == KV_SETS_INTERSECT ? &sets.smallest
+                                                                : &sets.first;
+    const uint32_t sources = how == KV_SETS_UNITE ? sets.count : 1;
+    const uint64_t besides =
+        estimate->def->types == OP_TYPE_SET ? OP_REPLY_BYTES : COST_ELEMENT_REPLY_BYTES;
+
+    estimate->cost->work = work_to_build(visited->count, visited->bytes) +
+                           work_to_look(visited->count, visited->bytes, sets.count - sources);
+    if (stores)
+        cost_builds(estimate, visited, sources);
+    else if (counts)
+        cost_replies(estimate, 0);
+    else
+        cost_replies(estimate, visited->bytes + besides * visited->count +
+                                   work_times(sources, cost_reply_unknown(estimate)));
+}

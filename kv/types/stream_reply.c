@@ -1,0 +1,107 @@
+#include "kv/types/stream_reply.h"
+
+#include "kv/types/stream.h"
+
+void stream_reply_entries(const struct op_context *ctx, const struct stream *stream,
+                          struct range range)
+{
+    struct stream_names names = { 0 };
+    struct element entry;
+    struct walk walk;
+
+    op_reply_array(ctx, (uint32_t)range.size);
+    collection_walk(&walk, &stream->opened.elements, (uint32_t)range.from, (uint32_t)range.size,
+                    op_has(ctx, XRANGE_REV));
+    while (collection_next(&walk, &entry))
+        stream_reply_entry(ctx, stream, &names, &entry);
+}
+
+/* -- XINFO ------------------------------------------------------------------------------------- */
+
+void stream_reply_word(const struct op_context *ctx, const char *word)
+{
+    op_reply_bytes(ctx, (const uint8_t *)word, (uint32_t)strlen(word));
+}
+
+/* XSETID and XGROUP can set a count just below the highest number, and entries then take it beyond.
+ * It is told as the highest that these commands accept, so that an export can be imported. */
+void stream_reply_count(const struct op_context *ctx, const char *word, uint64_t count)
+{
+    stream_reply_word(ctx, word);
+    op_reply_number(ctx, count < INT64_MAX ? (int64_t)count : INT64_MAX);
+}
+
+void stream_reply_named_id(const struct op_context *ctx, const char *word, const struct stream_id *id)
+{
+    stream_reply_word(ctx, word);
+    stream_reply_id(ctx, id);
+}
+
+/* Redis also tells how large its tree is, with 100 entries a node. Nothing here looks like that. */
+#define NODE_ENTRIES 100
+
+void stream_reply_summary(const struct op_context *ctx, const struct stream_summary *summary)
+{
+    const uint64_t count = summary->count;
+    const uint64_t nodes = count / NODE_ENTRIES + (count % NODE_ENTRIES > 0);
+
+    stream_reply_count(ctx, "length", count);
+    stream_reply_count(ctx, "radix-tree-keys", nodes);
+    stream_reply_count(ctx, "radix-tree-nodes", 1 + nodes);
+    stream_reply_named_id(ctx, "last-generated-id", &summary->last);
+    stream_reply_named_id(ctx, "max-deleted-entry-id", &summary->deleted);
+    stream_reply_count(ctx, "entries-added", summary->added);
+    stream_reply_named_id(ctx, "recorded-first-entry-id", &summary->first);
+}
+
+/* -- Costs ------------------------------------------------------------------------------------- */
+
+/* The fields of so many bytes of entries are not counted: each string takes a byte at least. */
+#define SURELY_SHORT (8u << 10)
+/* Room for the heads of an answer without any entry. */
+#define HEADS_MIN (16 * OP_REPLY_BYTES)
+
+uint64_t stream_bytes(const struct stream *stream, struct range range)
+{
+    const struct collection *elements = &stream->opened.elements;
+
+    return collection_bytes_before(elements, (uint32_t)(range.from + range.size)) -
+           collection_bytes_before(elements, (uint32_t)range.from);
+}
+
+/* The size of an answer with these entries; or less, if that is too long already. */
+static uint64_t told_by(const struct estimate *estimate, const struct stream *stream,
+                        struct range range)
+{
+    const uint64_t bytes = stream_bytes(stream, range);
+    struct stream_names names = { 0 };
+    struct element entry;
+    struct walk walk;
+    uint64_t told = 0;
+
+    if (bytes <= SURELY_SHORT)
+        return bytes * (1 + OP_REPLY_BYTES);
+    if (cost_is_too_long(estimate, bytes))
+        return bytes;
+    collection_walk(&walk, &stream->opened.elements, (uint32_t)range.from, (uint32_t)range.size,
+                    false);
+    while (!cost_is_too_long(estimate, told) && collection_next(&walk, &entry))
+        told += stream_told(stream, &names, &entry);
+    return told;
+}
+
+void stream_tells(const struct estimate *estimate, uint64_t told)
+{
+    estimate->cost->told += told + cost_unknown(estimate) + HEADS_MIN;
+}
+
+void stream_tells_entries(const struct estimate *estimate, const struct stream *stream,
+                          struct range wanted)
+{
+    const uint32_t first = estimate->in_flight.longest > 0 ? stream_first(stream) : 0;
+    const struct range all = { first, collection_count(&stream->opened.elements) - first };
+    const bool may_move =
+        estimate->in_flight.longest > 0 && stream_bytes(stream, all) <= SURELY_SHORT;
+
+    stream_tells(estimate, told_by(estimate, stream, may_move ? all : wanted));
+}
