@@ -127,7 +127,7 @@ bool collection_get(const struct collection *collection, const struct kv_argumen
  * its end, whatever its name. */
 bool collection_put(struct collection *collection, const struct element *element);
 /* collection_get() and collection_put() with a single search, for callers that decide by the old
- * element (HSETNX, ZADD GT). Between the two calls the collection may gain references, but no page
+ * element (HSETNX, ZINCRBY). Between the two calls the collection may gain references, but no page
  * may change. */
 struct lookup {
     bool is_there;

@@ -484,3 +484,68 @@ uint64_t kv_digest(struct kv *kv)
     }
     return digest_whole(&kv->digest_key, &whole);
 }
+
+struct kv *kv_next_to_expire(const struct store *store, uint64_t *expires_ms)
+{
+    const struct kv *next = NULL;
+
+    for (uint32_t i = 0; i < store->database_count; i++) {
+        const struct kv *kv = &store->databases[i];
+        uint64_t first_ms;
+        if (expiry_first(&kv->expiry, &first_ms) == ITEM_NONE ||
+            (next != NULL && first_ms >= *expires_ms))
+            continue;
+        next = kv;
+        *expires_ms = first_ms;
+    }
+    return next == NULL ? NULL : kv_database_of(next, (uint32_t)(next - store->databases));
+}
+
+/* What copies would take if they shared no pages, besides the `taken` bytes of pages. Both limits are
+ * estimates that are too high; the second keeps a store without copies at its exact size. */
+static uint64_t shared_bytes(const struct store *store, uint64_t taken)
+{
+    uint64_t all = 0;
+
+    for (uint32_t i = 0; store->copied_bytes > 0 && i < store->database_count; i++)
+        all += store->databases[i].pages_bytes;
+    const uint64_t shared = all > taken ? all - taken : 0;
+    return shared < store->copied_bytes ? shared : store->copied_bytes;
+}
+
+void kv_stats(const struct kv *kv, struct kv_stats *stats)
+{
+    const struct store *store = kv->store;
+
+    const uint64_t pages = store->pages.memory.bytes;
+    const uint64_t dropped = pages - pages_held_bytes(&store->pages);
+
+    *stats = (struct kv_stats){
+        .memory_bytes = store->memory.bytes + pages - dropped,
+        .cleared_bytes = store->cleared_bytes + dropped,
+        .changes_bytes = store->own_feed.memory.bytes,
+        .last_version = store->last_version,
+        .clock_ms = store->clock_ms,
+    };
+    (void)kv_next_to_expire(store, &stats->next_expiry_ms);
+    for (uint32_t i = 0; i < store->database_count; i++) {
+        *(i == KV_USERS ? &stats->users : &stats->keys) += store->databases[i].keys;
+        stats->expiring += store->databases[i].expiry.heap.count;
+        stats->memory_bytes += store->databases[i].memory.bytes;
+    }
+    stats->store_bytes = stats->memory_bytes + shared_bytes(store, pages - dropped);
+}
+
+void kv_count_keys(const struct kv *kv, uint32_t number, uint64_t *keys, uint64_t *expiring)
+{
+    const struct kv *database = kv_database(kv, number);
+
+    *keys = database->keys;
+    *expiring = database->expiry.heap.count;
+}
+
+bool kv_has_expired(const struct kv *kv)
+{
+    uint64_t expires_ms;
+    return kv_next_to_expire(kv->store, &expires_ms) != NULL && expires_ms <= kv->store->clock_ms;
+}

@@ -66,7 +66,7 @@ void kv_prefetch(const struct kv *kv, struct kv_key *keys, uint32_t count)
     if (count < 2)
         return; /* a single key gains nothing */
     for (uint32_t i = 0; i < count; i++) {
-        const struct kv *database = kv_database(kv, keys[i].database);
+        const struct kv *database = kv_database_of(kv, keys[i].database);
         struct kv_key *key = &keys[i];
         key->slot = kv_slot(key->bytes, key->size);
         if (database->slots != NULL) {
@@ -76,7 +76,7 @@ void kv_prefetch(const struct kv *kv, struct kv_key *keys, uint32_t count)
         key->hash = siphash_bytes(&kv->items.key_hash, key->bytes, key->size);
     }
     for (uint32_t i = 0; i < count; i++) {
-        const struct kv *database = kv_database(kv, keys[i].database);
+        const struct kv *database = kv_database_of(kv, keys[i].database);
         buckets[i] = (struct bucket){ .items = &database->items };
         if (database->slots != NULL)
             buckets[i].link = table_bucket(&database->slots[keys[i].slot].table, keys[i].hash);
@@ -90,7 +90,7 @@ void kv_prefetch_growth(const struct kv *kv, const struct kv_key *keys, uint32_t
     uint32_t growing = 0;
 
     for (uint32_t i = 0; i < count && count > 1; i++) {
-        const struct kv *database = kv_database(kv, keys[i].database);
+        const struct kv *database = kv_database_of(kv, keys[i].database);
         if (database->has_added && database->slots != NULL)
             buckets[growing++] =
                 (struct bucket){ &database->items,

@@ -7,13 +7,13 @@
 #include "kv/base/memory.h"
 #include "kv/collection/builder.h"
 #include "kv/collection/collection.h"
-#include "kv/store/store.h"
 #include "kv/store/change_feed.h"
 #include "kv/store/chunk_hash.h"
 #include "kv/store/digest.h"
+#include "kv/store/event.h"
 #include "kv/store/expiry_heap.h"
 #include "kv/store/item.h"
-#include "kv/store/event.h"
+#include "kv/store/store.h"
 #include "kv/store/table.h"
 
 struct slot {
@@ -247,3 +247,7 @@ struct kv_item kv_item_at(const struct kv *kv, uint32_t item);
 /* Call it before an item is changed or removed. If the snapshot in progress has yet to reach the
  * item, it is saved now. */
 void kv_save_before_change(struct kv *kv, const struct place *place);
+
+/* The database whose next key expires first, and when; on a tie, the one with the lower number.
+ * NULL if no key has an expiry. */
+struct kv *kv_next_to_expire(const struct store *store, uint64_t *expires_ms);

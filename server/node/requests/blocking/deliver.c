@@ -37,7 +37,7 @@ static void read_taken(const struct buffer *reply, bool is_sorted, struct taken 
                 (struct kv_argument){ element.bytes, element.size };
             taken->count++;
         } else if (element.type ==
-                   /* a reply has the score after its member, but ZADD needs it before */
+                   /* a reply has the score after its member, but an op needs it before */
                    KV_REPLY_SCORE) {
             store_u64(taken->scores[i], (uint64_t)element.number);
             taken->arguments[i - 1] = (struct kv_argument){ taken->scores[i], 8 };

@@ -151,8 +151,7 @@ static bool wake_oldest(struct node *node, struct blocked_key *key, int64_t coun
     return true;
 }
 
-/* How many elements a plain push adds, and which argument is its key. LPUSHX and ZADD XX count
- * as none, since clients block only on lists and sorted sets that do not exist. */
+/* How many elements a push adds to a missing key, and which argument is that key. */
 static uint32_t count_pushed(const struct kv_op *op, uint32_t *key_position)
 {
     const struct op_wakes *wakes = &kv_op_def(op->opcode)->wakes;
