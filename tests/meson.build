@@ -43,6 +43,7 @@ if not is_sanitized
   test('layers_self_test', find_program('check_layers'), suite: 'unit', timeout: 120,
     args: ['--self-test'])
   test('pages', find_program('pages_test.py'), suite: 'unit')
+  test('descriptors', find_program('descriptors_test.py'), suite: 'unit')
   test('same_objects_self_test', find_program('same_objects'), suite: 'sim', timeout: 120,
     args: ['--self-test'])
 endif

@@ -300,8 +300,13 @@ END_TEST
 
 START_TEST(rows_are_in_order)
 {
-    for (size_t i = 1; command_at(i) != NULL; i++)
-        ck_assert_str_lt(command_at(i - 1)->name, command_at(i)->name);
+    for (size_t i = 0; command_at(i) != NULL; i++) {
+        const char *name = command_at(i)->name;
+        const struct kv_argument argument = { (const uint8_t *)name, (uint32_t)strlen(name) };
+        ck_assert(i == 0 || strcmp(command_at(i - 1)->name, name) < 0);
+        ck_assert_ptr_eq(command_find(&argument), command_at(i));
+        ck_assert_uint_eq(command_number(command_at(i)), i);
+    }
 }
 END_TEST
 
