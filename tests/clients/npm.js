@@ -20,7 +20,7 @@ async function ioredis(Client, options) {
   for await (const keys of client.scanStream({ match: 'n*', count: 10 }))
     found.push(...keys);
   assert.deepEqual([...new Set(found)].sort(), ['n', 'name']);
-  await assert.rejects(client.pfadd('log', 1), /unknown command/);
+  await assert.rejects(client.geopos('places', 'a'), /unknown command/);
   await client.quit();
 }
 

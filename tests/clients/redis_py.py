@@ -64,10 +64,10 @@ assert client.client_kill_filter(_id=other.client_id()) == 1
 assert other.ping(), "it connects again"
 assert client.command_getkeys("MSET", "a", 1, "b", 2) == ["a", "b"]
 try:
-    client.pfadd("log", 1)
-    raise AssertionError("there is no HyperLogLog")
+    client.geopos("places", "a")
+    raise AssertionError("there are no geo commands")
 except redis.ResponseError as error:
-    assert str(error).startswith("unknown command 'PFADD'")
+    assert str(error).startswith("unknown command 'GEOPOS'")
 
 with client.pubsub(ignore_subscribe_messages=True) as listener:
     listener.subscribe("news", "other")

@@ -181,10 +181,10 @@ def what_a_script_may_not_call_is_logged(build):
         follower = cluster.followers()[0]
         with Resp(follower.client_port) as client:
             client.ask("CLIENT", "SETNAME", "shop")
-            client.ask("EVAL", "return redis.pcall('pfadd', KEYS[1], 1)", 1, "k")
+            client.ask("EVAL", "return redis.pcall('geoadd', KEYS[1], 1)", 1, "k")
             client.ask('x" level=error\nmsg="all is lost')
         refused = 'level=warn .* msg="command refused" why="'
-        check(leader.grep(f'{refused}a client of node {follower.id}: pfadd: unknown command"$'), "the leader names it")
+        check(leader.grep(f'{refused}a client of node {follower.id}: geoadd: unknown command"$'), "the leader names it")
         sent = re.escape(r'x\" level=error\nmsg=\"all is lost')
         check(follower.grep(f'{refused}127.0.0.1:[0-9]+ .shop.: {sent}: unknown command"$'),
               "what clients send stays text")

@@ -2002,12 +2002,13 @@ START_TEST(a_refused_command_is_logged_once)
 {
     world_init(&world, &usual);
     peer_open(&world, &peer);
-    expect_talk(&world, &peer, "client setname shop\r\npfadd a secret\r\n",
-                "+OK\r\n-ERR unknown command 'pfadd', with args beginning with: 'a' 'secret' \r\n");
+    expect_talk(
+        &world, &peer, "client setname shop\r\ngeoadd a secret\r\n",
+        "+OK\r\n-ERR unknown command 'geoadd', with args beginning with: 'a' 'secret' \r\n");
     ck_assert_ptr_nonnull(strstr(world.last_note, "command refused: 127.0.0.1:"));
-    expect_note(" (shop): pfadd: unknown command");
-    expect_talk(&world, &peer, "PFADD\r\n",
-                "-ERR unknown command 'PFADD', with args beginning with: \r\n");
+    expect_note(" (shop): geoadd: unknown command");
+    expect_talk(&world, &peer, "GEOADD\r\n",
+                "-ERR unknown command 'GEOADD', with args beginning with: \r\n");
     expect_note("");
     expect_talk(&world, &peer, "set a b what\r\n", "-ERR syntax error\r\n");
     expect_note(": set: syntax error");
