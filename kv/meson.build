@@ -1,7 +1,7 @@
 # Each has two files of its name: its ops in types/, and its commands in server/client/redis/commands/.
 kv_types = [
-  'acl', 'bitfield', 'bitmap', 'db', 'expire', 'hash', 'keys', 'lcs', 'list', 'pubsub', 'scan', 'set',
-  'stream', 'stream_group', 'string', 'zset',
+  'acl', 'bitfield', 'bitmap', 'db', 'expire', 'hash', 'hyperloglog', 'keys', 'lcs', 'list', 'pubsub', 'scan',
+  'set', 'stream', 'stream_group', 'string', 'zset',
 ]
 type_sources = []
 foreach type : kv_types

@@ -61,7 +61,9 @@
     X(XCLAIM, 54) \
     X(XAUTOCLAIM, 55) \
     X(ACL_SETUSER, 56) \
-    X(ACL_DELUSER, 57)
+    X(ACL_DELUSER, 57) \
+    X(PFADD, 58) \
+    X(PFMERGE, 59)
 
 /* Reads, numbered from KV_FIRST_READ. The log contains them only within a transaction. */
 #define KV_READ_OPCODES(X) \
@@ -120,7 +122,8 @@
     X(XRANGE, 308) \
     X(XREAD, 309) \
     X(XINFO, 310) \
-    X(XPENDING, 311)
+    X(XPENDING, 311) \
+    X(PFCOUNT, 312)
 /* clang-format on */
 
 #define KV_FIRST_READ 256

@@ -6,9 +6,9 @@
 #include "server/client/redis/arguments.h"
 
 const char *const command_categories[] = {
-    "keyspace", "read",      "write",      "set",         "sortedset", "list",   "hash",
-    "string",   "bitmap",    "stream",     "pubsub",      "admin",     "fast",   "slow",
-    "blocking", "dangerous", "connection", "transaction", "scripting", "raftkv", NULL,
+    "keyspace",  "read",        "write",       "set",       "sortedset", "list", "hash", "string",
+    "bitmap",    "hyperloglog", "stream",      "pubsub",    "admin",     "fast", "slow", "blocking",
+    "dangerous", "connection",  "transaction", "scripting", "raftkv",    NULL,
 };
 
 /* Whether one of the words, each between spaces, is `name`. */
@@ -185,10 +185,10 @@ bool command_is_in(const struct command *command, const struct kv_argument *subc
 bool command_is_elsewhere(const char *name)
 {
     static const char names[] =
-        " @geo @hyperloglog bgrewriteaof bgsave debug dump failover fcall fcall_ro geoadd"
+        " @geo bgrewriteaof bgsave debug dump failover fcall fcall_ro geoadd"
         " geodist geohash geopos georadius georadius_ro georadiusbymember"
         " georadiusbymember_ro geosearch geosearchstore lastsave lolwut migrate module"
-        " monitor pfadd pfcount pfdebug pfmerge pfselftest psync replconf replicaof"
+        " monitor pfdebug pfselftest psync replconf replicaof"
         " restore restore-asking save shutdown slaveof sort sort_ro sync"
         " ";
 
