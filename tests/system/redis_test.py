@@ -558,6 +558,53 @@ def differential(build, version, nodes=1):
                 compare_scans(ours[which], theirs[which], draw, what)
 
 
+def hyperloglogs_have_the_bytes_of_redis(build):
+    """At a follower: counts, bytes, events and errors. Redis's PFCOUNT of one key would write its cache."""
+    chance = random.Random(os.environ.get("RAFTKV_TEST_KEY", "1"))
+    keys = ["p0", "p1", "p2", "p3"]
+    with Cluster(build, 3, {**CALM, "HeartbeatMs": 250}, limits=LIKE_REDIS) as cluster, Redis(free_ports(1)[0]) as redis:
+        cluster.start()
+        ports = cluster.followers()[0].client_port, redis.port
+        ours, theirs = (Resp(port) for port in ports)
+
+        def both(*commands):
+            for command, one, other in zip(commands, ours.ask_all(commands), theirs.ask_all(commands)):
+                check(one == other, f"{str(command):.200} is answered by {one!r:.200}, and by Redis {other!r:.200}")
+
+        def elements(count):
+            return [chance.randbytes(chance.randrange(20)) for _ in range(count)]
+
+        for _ in range(25):  # in small steps across the change from sparse to dense
+            both(["PFADD", "grows", *elements(100)], ["GET", "grows"], ["PFCOUNT", "grows", "none"])
+        both(["STRLEN", "grows"], ["PFADD", "grows", *elements(50000)], ["PFCOUNT", "grows", "none"], ["GET", "grows"])
+        for _ in range(300):
+            key, others = chance.choice(keys), chance.sample(keys, chance.randrange(3))
+            add = ["PFADD", key, *elements(chance.choice([0, 1, 5, 60, 600]))]
+            script = "return {redis.call('pfadd', KEYS[1], 'a'), redis.call('pfcount', KEYS[1], 'none')}"
+            both(*chance.choice([[add], [add], [["PFMERGE", key, *others]], [["DEL", key]], [["EVAL", script, 1, key]],
+                                 [["MULTI"], add, ["PFCOUNT", key, "none"], ["EXEC"]]]),
+                 ["GET", key], ["PFCOUNT", "none", key, *others])
+        for count in (0, 3, 900, 9000):  # a value of Redis's, with its cached count, goes on counting
+            theirs.ask_all([["DEL", "k"], ["PFADD", "k", *elements(count)], ["PFCOUNT", "k"]])
+            both(["SET", "k", parse(theirs.ask_all([["GET", "k"]])[0]), "EX", 1000], ["PFCOUNT", "k"],
+                 ["PFADD", "k", *elements(9)], ["GET", "k"], ["PFCOUNT", "k"], ["PERSIST", "k"])
+        header = b"HYLL\1" + bytes(10) + b"\x80"
+        for value in (b"", b"text", header[:15], b"HYLL\2" + header[5:], b"HYLL\0" + header[5:], header, header + b"\0"):
+            both(["SET", "k", value], ["PFCOUNT", "k"], ["PFMERGE", "p0", "k"], ["PFADD", "k", "a"], ["GET", "k"],
+                 ["EVAL", "return redis.pcall('pfcount', KEYS[1]).err", 1, "k"])
+        both(["SET", "k", header + b"\x7f\xff\x80"], ["PFCOUNT", "k"], ["PFMERGE", "k"], ["RPUSH", "l", "a"],
+             ["PFADD", "l"], ["PFCOUNT", "p0", "l"], ["PFMERGE", "p0", "l"], ["PFADD"], ["PFCOUNT"], ["PFMERGE"])
+        both(["ACL", "SETUSER", "ada", "on", "nopass", "+@hyperloglog", "%R~r", "%W~w", "~b"], ["AUTH", "ada", "x"],
+             ["PFADD", "w", 1], ["PFADD", "r", 1], ["PFCOUNT", "w"], ["PFCOUNT", "r"], ["PFMERGE", "w", "r"],
+             ["PFMERGE", "b", "w"], ["PFMERGE", "b", "r"])
+        (ours, theirs), subscribers = ([Resp(port) for port in ports] for _ in range(2))
+        both(["CONFIG", "SET", "notify-keyspace-events", "KEA"])
+        for subscriber in subscribers:
+            subscriber.ask_all([["PSUBSCRIBE", "__keyspace*"], ["PSUBSCRIBE", "end"]])
+        for command in (["PFADD", "e", 1], ["PFADD", "e", 1], ["PFMERGE", "f", "e"]):
+            check(events(ours, subscribers[0], command) == events(theirs, subscribers[1], command), f"events of {command}")
+
+
 def events(client, subscriber, command):
     """What the command does to which keys, as a subscriber to all events is told."""
     client.ask_all([command, ["PUBLISH", "end", ""]])
@@ -839,6 +886,6 @@ if __name__ == "__main__":
         sys.exit(EXIT_SKIPPED)
     run(streams_are_read_as_redis_does, edges_are_as_redis_has_them, scripts_do_what_they_do_in_redis,
         any_command_has_one_answer, administrators_find_what_they_look_for, a_transaction_takes_what_is_not_about_keys,
-        keys_and_arity_are_those_of_redis,
+        keys_and_arity_are_those_of_redis, hyperloglogs_have_the_bytes_of_redis,
         events_of_keys_are_those_of_redis, resp_2_is_as_redis_has_it, resp_3_is_as_redis_has_it,
         a_follower_answers_as_redis_does, watch_has_the_limits_of_other_commands, seconds=200)

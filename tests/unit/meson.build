@@ -50,6 +50,7 @@ unit_tests = {
   'kv_elements': [kv_lib],
   'kv_expiry': [kv_lib],
   'kv_glob': [kv_lib],
+  'kv_hyperloglog': [kv_lib],
   'kv_image': [kv_lib],
   'kv_item': [kv_lib],
   'kv_load': [kv_twin, kv_lib],

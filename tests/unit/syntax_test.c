@@ -298,6 +298,20 @@ END_TEST
 
 /* -- All rows ------------------------------------------------------------------------------------------ */
 
+START_TEST(hyperloglog_is_kept_from_older_nodes)
+{
+    static const char *const commands[] = { "PFADD k a", "PFCOUNT k", "PFMERGE k" };
+    char text[TEXT_SIZE];
+
+    for (size_t i = 0; i < sizeof commands / sizeof commands[0]; i++) {
+        ask(NULL, commands[i], ENTRY_LEVEL_DATABASES, text);
+        ck_assert_ptr_nonnull(strstr(text, "upgrade the others"));
+        ask(NULL, commands[i], ENTRY_LEVEL_0_3, text);
+        ck_assert_ptr_null(strstr(text, "ERR"));
+    }
+}
+END_TEST
+
 START_TEST(rows_are_in_order)
 {
     for (size_t i = 0; command_at(i) != NULL; i++) {
@@ -321,6 +335,7 @@ int main(void)
                         (int)(sizeof old / sizeof old[0]));
     tcase_add_loop_test(tcase, special_functions_make_the_call, 0,
                         (int)(sizeof special / sizeof special[0]));
+    tcase_add_test(tcase, hyperloglog_is_kept_from_older_nodes);
     tcase_add_test(tcase, rows_are_in_order);
     suite_add_tcase(suite, tcase);
     SRunner *runner = srunner_create(suite);
