@@ -214,11 +214,11 @@ bool kv_op_moves_element(const struct kv_op *op)
     return def->blocks.on != OP_NOT_BLOCKED && def->wakes.on != OP_NOT_BLOCKED;
 }
 
-/* A database that was cleared needs new tables, and gives the old ones back after the entry. That is
- * not counted for the first call, because clearing is a way to make room. */
+/* A flushed database needs new hash tables, and frees the old ones only after the entry. That
+ * memory is not counted for the first op of an entry, so that a full store can still be flushed. */
 void kv_cost_add(struct kv_cost *sum, const struct kv_op *op, const struct kv_cost *cost)
 {
-    const bool is_first = sum->told == 0; /* each has an answer */
+    const bool is_first = sum->told == 0; /* every op adds to the reply */
 
     if (cost->grown > 0)
         sum->uses_reserve = cost->uses_reserve && (sum->grown == 0 || sum->uses_reserve);
@@ -239,9 +239,9 @@ void kv_cost_add(struct kv_cost *sum, const struct kv_op *op, const struct kv_co
 
 /* -- Executing --------------------------------------------------------------------------------- */
 
-/* Whether the keys have values of the type that the call is about, and room for more where it adds
- * something. If not, answers with an error.
- * What it finds for the first key goes to `first`, where op_find_first() takes it from. */
+/* Checks that the op's keys hold values of its type, and that a collection it adds to is not full.
+ * If not, replies with an error. The look-up of the first key is kept in `first`, for
+ * op_find_first(). */
 static bool types_fit(const struct kv *kv, struct op_context *ctx, struct found *first)
 {
     const struct kv_op_def *def = ctx->def;
@@ -293,7 +293,8 @@ static uint64_t reply_bound(const struct kv *kv, const struct op_context *ctx)
     return cost.told;
 }
 
-/* Whether a read is within its bounds, by the store as it is. If not, answers with an error. */
+/* Whether a read stays within the limits on work and on the size of its reply. If not, replies with
+ * an error. */
 static bool may_read(const struct kv *kv, const struct op_context *ctx)
 {
     const struct store *store = kv->store;
@@ -305,7 +306,7 @@ static bool may_read(const struct kv *kv, const struct op_context *ctx)
     if ((ctx->def->flags & OP_LARGE_REPLY) == 0 || kv_op_is_multi(ctx->op))
         return !reply_is_counted(store) || reply_fits(store, ctx, 1);
     const uint64_t size = reply_bound(kv, ctx);
-    if (size > reply_room(store)) /* to find that out may have taken a walk */
+    if (size > reply_room(store)) /* measuring the reply may have walked a collection */
         work_count(kv, ctx, size < store->limits.reply_max ? size : store->limits.reply_max);
     return reply_fits(store, ctx, size);
 }
@@ -350,8 +351,8 @@ void kv_op_apply(struct kv *kv, const struct kv_op *op, const struct kv_listener
     else if (def->apply != NULL && types_fit(database, &ctx, &first))
         def->apply(database, &ctx);
     kv->store->observed = NULL;
-    /* Dropped pages count against no limit, and one entry may build a collection anew many times. So a
-     * call frees as many as it has taken. */
+    /* Pages that wait to be freed count against no limit, and one entry may rebuild a collection
+     * many times. So an op frees as many of them as it has allocated. */
     if (pages->dropped != 0)
         pages_shrink_to(pages, pages_bytes);
 }

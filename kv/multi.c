@@ -19,7 +19,7 @@ uint32_t kv_watched_encode(uint32_t database, uint64_t version, uint8_t *bytes)
     return database == 0 ? VERSION_SIZE : KV_WATCHED_SIZE_MAX;
 }
 
-/* A call within KV_OP_MULTI cannot be another KV_OP_MULTI, so this recurses only once. */
+/* An op within KV_OP_MULTI cannot be another KV_OP_MULTI, so this recurses only once. */
 static bool is_valid_inner(const struct kv_argument *argument, const struct kv_breath *breath)
 {
     struct kv_op inner;
@@ -47,7 +47,7 @@ bool multi_is_valid(const struct kv_op *op, const struct kv_breath *breath)
     return true;
 }
 
-/* -- The calls within it ----------------------------------------------------------------------- */
+/* -- The ops within it ------------------------------------------------------------------------- */
 
 /* An iterator over the watched keys of a transaction. Begin with all fields 0. */
 struct watched {
@@ -127,9 +127,9 @@ bool multi_hits_expired_key(const struct kv *kv, const struct kv_op *op, uint64_
     return false;
 }
 
-/* -- Carrying out ------------------------------------------------------------------------------ */
+/* -- Executing --------------------------------------------------------------------------------- */
 
-/* Whether every watched key has the expected version. Answers with the start of an array, or with a
+/* Whether every watched key has the expected version. Replies with the start of an array, or with a
  * null array if a version differs. */
 static bool begin(const struct kv *kv, const struct op_context *ctx, size_t *offset)
 {
@@ -162,7 +162,7 @@ static void exec_all(struct kv *kv, const struct op_context *ctx)
     }
 }
 
-/* It has the bounds of an entry, but is no part of one. */
+/* A transaction of reads only. It has a work budget of its own, as large as that of a log entry. */
 static void exec_read(const struct kv *kv, const struct op_context *ctx)
 {
     struct store *store = kv->store;
@@ -184,7 +184,7 @@ static void exec_read(const struct kv *kv, const struct op_context *ctx)
 
 #define STEP_OPS 16u /* so many ops are counted as steps of long work at a time */
 
-/* Each call sees the changes of the earlier ones. */
+/* The cost of a transaction: each op counts the earlier ones as writes in flight. */
 static void exec_cost(const struct estimate *estimate)
 {
     struct kv_cost *cost = estimate->cost, one;
@@ -213,7 +213,10 @@ static void exec_cost(const struct estimate *estimate)
 
 /* MULTI (key version)… op…; the number of watched keys -> array of the ops' replies; a null array
  * if a watched key has another version. The ACL was checked for each op when it was queued. */
-OP_DEFINE(MULTI, LEVEL(3), ACL(OP_WITHOUT_KEYS), .name = "exec", .flags = OP_LARGE_REPLY | OP_NOT_IN_SCRIPTS | OP_NOT_FROZEN, .arguments = { .optional = OP_MANY }, .numbers = { OP_NATURAL }, .apply = exec_all, .read = exec_read, .cost = exec_cost);
+OP_DEFINE(MULTI, LEVEL(3), ACL(OP_WITHOUT_KEYS), .name = "exec",
+          .flags = OP_LARGE_REPLY | OP_NOT_IN_SCRIPTS | OP_NOT_FROZEN,
+          .arguments = { .optional = OP_MANY }, .numbers = { OP_NATURAL }, .apply = exec_all,
+          .read = exec_read, .cost = exec_cost);
 
 /* -- WATCH, and constant replies --------------------------------------------------------------- */
 
@@ -231,7 +234,8 @@ static void watch(const struct kv *kv, const struct op_context *ctx)
 }
 
 /* WATCH key… -> array of the keys' versions; 0 for a key that is missing. */
-OP_DEFINE(WATCH, LEVEL(3), ACL(OP_METADATA), .name = "watch", .flags = OP_NOT_FROZEN, .arguments = { .repeat = 1, .repeats_key = true }, .read = watch, .cost = cost_numbers);
+OP_DEFINE(WATCH, LEVEL(3), ACL(OP_METADATA), .name = "watch", .flags = OP_NOT_FROZEN,
+          .arguments = { .repeat = 1, .repeats_key = true }, .read = watch, .cost = cost_numbers);
 
 static void literal(const struct kv *kv, const struct op_context *ctx)
 {
@@ -240,9 +244,9 @@ static void literal(const struct kv *kv, const struct op_context *ctx)
     (void)kv;
     op_arguments(ctx, &said, 1);
     const struct kv_reply reply = {
-        .type = op_has(ctx, LITERAL_STATUS)    ? KV_REPLY_STATUS
+        .type = op_has(ctx, LITERAL_STATUS)  ? KV_REPLY_STATUS
                 : op_has(ctx, LITERAL_ERROR) ? KV_REPLY_ERROR_TEXT
-                                           : KV_REPLY_BYTES,
+                                             : KV_REPLY_BYTES,
         .bytes = said.bytes,
         .size = said.size,
     };
@@ -251,4 +255,6 @@ static void literal(const struct kv *kv, const struct op_context *ctx)
 
 /* LITERAL bytes -> the same bytes. It puts a constant reply, such as that of PING, among those of a
  * transaction. */
-OP_DEFINE(LITERAL, LEVEL(3), ACL(OP_WITHOUT_KEYS), .arguments = { .values = 1 }, .options = LITERAL_STATUS|LITERAL_ERROR, .rivals = { LITERAL_STATUS|LITERAL_ERROR }, .read = literal, .cost = cost_small);
+OP_DEFINE(LITERAL, LEVEL(3), ACL(OP_WITHOUT_KEYS), .arguments = { .values = 1 },
+          .options = LITERAL_STATUS | LITERAL_ERROR, .rivals = { LITERAL_STATUS | LITERAL_ERROR },
+          .read = literal, .cost = cost_small);

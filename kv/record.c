@@ -27,7 +27,7 @@ static bool is_proper(const struct kv_record *record)
     return false;
 }
 
-/* Whether the value of a KV_RECORD_OP is a valid call that changes something. Other commands may have
+/* Whether the value of a KV_RECORD_OP is a valid op that changes something. Other records may have
  * any value. */
 static bool has_proper_value(const struct kv_record *record, const struct kv_breath *breath)
 {
@@ -42,7 +42,7 @@ static bool has_proper_value(const struct kv_record *record, const struct kv_bre
     return kv_op_check(&op, breath) && kv_opcode_is_logged(op.opcode);
 }
 
-/* -- Calls ------------------------------------------------------------------------------------- */
+/* -- Ops --------------------------------------------------------------------------------------- */
 
 enum kv_record_type kv_record_type_of(const struct kv_op *op)
 {
@@ -118,7 +118,7 @@ size_t kv_record_size(const struct kv_record *record)
 size_t kv_record_encode_front(const struct kv_record *record, uint8_t *bytes)
 {
     assert(is_proper(record)); /* otherwise no node could decode it */
-    /* Who encodes a longer one checks it, with a breath. */
+    /* A longer op was checked by the caller, which can send signs of life meanwhile. */
     assert(record->value_size > KV_BREATH_BYTES || has_proper_value(record, NULL));
 
     bytes_store(bytes, 1, record->type);

@@ -1,4 +1,4 @@
-/* Commands: what a log entry asks of the store. Their bytes do not depend on the protocol of the
+/* Records: what a log entry asks of the store. Their bytes do not depend on the protocol of the
  * request, and never change: an old log must mean the same to a new program.
  *
  *     offset size
@@ -11,7 +11,7 @@
  *     24     16   request identity, if bit 0 is set: client, sequence
  *     …           key, value
  *
- * Numbers are little-endian. A batch is a sequence of commands. */
+ * Numbers are little-endian. A batch is a sequence of records. */
 #pragma once
 
 #include <stdbool.h>
@@ -27,7 +27,7 @@ enum kv_record_type {
     KV_RECORD_SET = 1,
     KV_RECORD_CAS = 2,
     KV_RECORD_DELETE = 3,
-    KV_RECORD_OP = 4, /* everything else: the value is a call (kv/op/op.h), the key is empty */
+    KV_RECORD_OP = 4, /* any other write: the value is an encoded op, the key is empty */
 };
 
 struct kv_record {
@@ -39,22 +39,21 @@ struct kv_record {
     uint16_t key_size;
     uint32_t value_size;
     const uint8_t *key, *value; /* borrowed from the bytes that were decoded */
-    const struct kv_op *op;     /* KV_RECORD_OP, before it is encoded: its value; otherwise NULL */
+    const struct kv_op *op;     /* while a KV_RECORD_OP is being encoded: the op; otherwise NULL */
     /* Not encoded: where the store looks for the key; kv_prefetch_records() sets it. */
     uint32_t slot;
     uint64_t key_hash; /* 0: not known yet */
 };
 
-/* The command for a call that changes something. If an older command (set, cas, delete) means the
- * same, it is used: it takes fewer bytes, and every node can read it. The command borrows
- * `call`. */
+/* The record for a write. A plain SET, CAS or DEL gets its short record, which takes fewer bytes.
+ * The record borrows `op`. */
 struct kv_record kv_record_of(const struct kv_op *op);
-/* The type of that command. */
+/* The type that kv_record_of() would choose. */
 enum kv_record_type kv_record_type_of(const struct kv_op *op);
-/* The call that a decoded command stands for. */
+/* The op that a decoded record stands for. */
 struct kv_op kv_record_op(const struct kv_record *record);
 
-/* The size of the encoded command. */
+/* The size of the encoded record. */
 size_t kv_record_size(const struct kv_record *record);
 
 /* Writes kv_record_size() bytes, and returns that size. */
@@ -62,10 +61,10 @@ size_t kv_record_encode(const struct kv_record *record, uint8_t *bytes);
 /* Writes everything before the value, and returns the size of that. */
 size_t kv_record_encode_front(const struct kv_record *record, uint8_t *bytes);
 
-/* Reads one command from the start of `bytes`. Returns its size, or 0 if there is no valid command:
+/* Reads one record from the start of `bytes`. Returns its size, or 0 if there is no valid record:
  * if it is incomplete, has an unknown type or flag, sets a field that its type must leave 0, has a
  * value longer than KV_VALUE_SIZE_MAX (a KV_RECORD_OP: than KV_OP_SIZE_MAX), or is a KV_RECORD_OP whose value
- * is not a valid call that this program knows (kv/op/op.h). */
+ * is not a valid op that this program knows (kv/op/op.h). */
 size_t kv_record_check(const uint8_t *bytes, size_t size, struct kv_record *record,
                        const struct kv_breath *breath);
 static inline size_t kv_record_decode(const uint8_t *bytes, size_t size, struct kv_record *record)

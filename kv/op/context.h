@@ -31,9 +31,9 @@ static inline enum kv_type op_value_type(const struct op_context *ctx)
     return (enum kv_type)__builtin_ctz(ctx->def->types);
 }
 
-/* -- Arguments and answers --------------------------------------------------------------------- */
+/* -- Arguments and replies --------------------------------------------------------------------- */
 
-/* Gets the first `count` arguments. The call must have that many. */
+/* Gets the first `count` arguments. The op must have that many. */
 void op_arguments(const struct op_context *ctx, struct kv_argument *arguments, uint32_t count);
 
 static inline bool op_has(const struct op_context *ctx, uint32_t option)
@@ -46,7 +46,7 @@ static inline bool op_is_same(const struct kv_argument *a, const struct kv_argum
     return a->size == b->size && memcmp(a->bytes, b->bytes, a->size) == 0;
 }
 
-/* Sends an answer without a value: OK, null or a null array. */
+/* Sends a reply without a value: OK, null or a null array. */
 void op_reply_plain(const struct op_context *ctx, enum kv_reply_type type);
 void op_reply_number(const struct op_context *ctx, int64_t number);
 void op_reply_array(const struct op_context *ctx, uint32_t count);
@@ -58,11 +58,12 @@ void op_reply_error(const struct op_context *ctx, enum kv_error error);
 void op_reply_error_text(const struct op_context *ctx, const char *text);
 void op_reply(const struct op_context *ctx, const struct kv_reply *reply);
 
-/* KV_FORM_DOUBLE, or KV_FORM_PLAIN where Redis sends a string also in RESP 3. */
+/* Replies with a score. `form` is KV_FORM_DOUBLE, or KV_FORM_PLAIN where Redis sends a string even
+ * in RESP 3. */
 void op_reply_score(const struct op_context *ctx, double score, enum kv_form form);
 
 void op_reply_cursor(const struct op_context *ctx, uint64_t cursor);
-/* Accepts what Redis accepts: an optional '-', then digits without a leading 0. */
+/* Parses an integer as Redis does: an optional '-', then digits without a leading 0. */
 bool op_parse_number(const uint8_t *text, uint32_t size, int64_t *number);
 /* Writes the number to the end of `text`, and returns the offset at which it begins. */
 #define OP_NUMBER_SIZE 20 /* "-9223372036854775808" */

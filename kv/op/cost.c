@@ -1,6 +1,6 @@
 #include "kv/op/cost.h"
 
-/* The current length of the value. */
+/* The length of the key's value in the store as it is now. */
 static uint64_t size_now(const struct estimate *estimate, const struct kv_argument *key)
 {
     struct found found;

@@ -11,13 +11,13 @@ struct found {
     struct kv_item item; /* version 0 and no value if the key does not exist */
 };
 bool op_find(const struct kv *kv, const struct kv_argument *key, struct found *found);
-/* The same for the call's first argument. It uses what is known: the slot and hash in the call, or
- * what was found before the call was carried out. */
+/* op_find() for the op's first key. It reuses the key's hash, or the look-up of the check of
+ * types. */
 bool op_find_first(const struct kv *kv, const struct op_context *ctx, struct found *found);
-/* The place of the call's first argument, without reading its item. */
+/* Locates the op's first key in its hash table, without reading its value. */
 struct place op_first_place(const struct kv *kv, const struct op_context *ctx);
 
-/* The part of `total` bytes or bits between the call's two numbers; negative numbers count from the
+/* The part of `total` bytes or bits between the op's two numbers; negative numbers count from the
  * end. `is_strict`: two negative numbers in the wrong order give an empty range, even before the
  * start. */
 struct range {
@@ -25,11 +25,11 @@ struct range {
 };
 struct range op_range(const struct kv_op *op, uint64_t total, bool is_strict);
 
-/* The part of `count` elements between the call's two numbers; negative numbers count from the
+/* The part of `count` elements between the op's two numbers; negative numbers count from the
  * end. */
 struct range op_index_range(const struct kv_op *op, uint32_t count);
 
-/* Gets the next key of a call with many keys; start with all fields 0. Between two keys, the caller
+/* Gets the next key of an op with many keys; start with all fields 0. Between two keys, the caller
  * reads the other `group` - 1 arguments from `offset` on. It prefetches the data of the next keys
  * together (kv_prefetch). */
 struct keys {
@@ -39,15 +39,15 @@ struct keys {
 bool op_next_key(const struct kv *kv, const struct kv_op *op, uint32_t group, struct keys *keys,
                  struct kv_argument *key);
 
-/* Whether a value of `size` bytes is too long for the call. If so, answers with an error. */
+/* Whether a value of `size` bytes is too long for the op. If so, replies with an error. */
 bool op_is_too_long(const struct op_context *ctx, uint64_t size);
 
 /* Whether a value that is changed in part may grow to `size` bytes: it is neither too long nor too
- * much work. If not, answers with an error. */
+ * much work. If not, replies with an error. */
 bool op_may_stretch(const struct kv *kv, const struct op_context *ctx, uint64_t old_size,
                     uint64_t size);
 
-/* The new content of a key. */
+/* A string to write to a key, and its expiry. */
 struct content {
     const uint8_t *value; /* must not point into the store, where bytes may move */
     uint32_t size;
@@ -58,7 +58,7 @@ void op_write(struct kv *kv, struct place *place, const struct content *content)
 /* Writes a copy of the value of `from`, which may be in the store, with this expiry. */
 void op_write_copy(struct kv *kv, struct place *place, const struct kv_item *from,
                    uint64_t expires_ms);
-/* Writes the same value with another expiry. */
+/* Changes a key's expiry, and keeps its value. */
 void op_write_expiry(struct kv *kv, struct found *found, uint64_t expires_ms);
 /* Removes the key, which exists. */
 void op_remove(struct kv *kv, struct place *place);
@@ -69,7 +69,7 @@ void op_remove(struct kv *kv, struct place *place);
 uint32_t op_write_part(struct kv *kv, const struct op_context *ctx, struct found *old,
                        uint64_t offset, const struct kv_argument *bytes);
 
-/* Whether an argument after the key is too long for the call. If so, answers with an error. */
+/* Whether an argument after the key is too long for the op. If so, replies with an error. */
 bool op_has_too_long(const struct op_context *ctx);
 
 /* Temporary memory for building a value. */
@@ -78,10 +78,10 @@ void op_scratch_release(struct kv *kv, uint8_t *bytes, size_t size);
 
 /* -- Time -------------------------------------------------------------------------------------- */
 
-/* The expiry that the call asks for. 0: never; at or before the store's clock: the key expires at
+/* The expiry that the op asks for. 0: never; at or before the store's clock: the key expires at
  * once. Returns false if the time cannot be expressed. */
 bool op_expires_ms(const struct kv *kv, const struct kv_op *op, uint64_t *expires_ms);
-/* The same for calls that accept only positive times. If it returns false, it has answered with an
+/* op_expires_ms() for ops that accept only positive times. Returns false if it has replied with an
  * error. */
 bool op_expires_later(const struct kv *kv, const struct op_context *ctx, uint64_t *expires_ms);
 /* The remaining time in ms; -1: the key never expires. */

@@ -6,8 +6,8 @@
  *     offset size
  *     0      2    opcode (enum kv_opcode)
  *     2      2    options (SET_NX, …) that the opcode allows
- *     4      4    value limit: a call that would make a longer value answers KV_TOO_LONG and
- *                 changes nothing. It is part of the call because each node has its own limits, and
+ *     4      4    value limit: an op that would make a longer value replies KV_TOO_LONG and
+ *                 changes nothing. It is part of the op because each node has its own limits, and
  *                 all must agree. It does not apply to values that are only renamed, copied or
  *                 given another expiry
  *     8      8    first number, signed; 0 if the opcode does not use it
@@ -16,15 +16,15 @@
  *     28     4    number of the database: 0 to KV_DATABASES - 1
  *     32     …    the arguments, one after the other: 4 bytes of size, then the bytes
  *
- * Numbers are little-endian. A call has up to KV_OP_SIZE_MAX bytes. Everything that can be checked
- * without the store is checked before a call enters the log: its arguments, options and numbers.
- * kv_op_is_valid() is that check, and each node makes it for every call that it adds to its log.
+ * Numbers are little-endian. An op has up to KV_OP_SIZE_MAX bytes. Everything that can be checked
+ * without the store is checked before an op enters the log: its arguments, options and numbers.
+ * kv_op_is_valid() is that check, and each node makes it for every op that it adds to its log.
  *
- * Every change gives a key a new version, also a change of its expiry only. Dead keys count as
+ * Every change gives a key a new version, also a change of its expiry only. Expired keys count as
  * missing. Expiries are in the log clock. Unix times are converted with the difference from the
  * last KV_OP_SET_UNIX_TIME. An expiry in the past deletes the key. Only KV_OP_EXPIRE accepts a
- * time of 0 or less. The other calls answer it with KV_BAD_TIME, except that KV_OP_GETEX
- * answers null if the key does not exist.
+ * time of 0 or less. The other ops answer it with KV_BAD_TIME, except that KV_OP_GETEX
+ * replies null if the key does not exist.
  *
  * The arguments, numbers and options of each op are described beside its function, in kv/types/
  * (kv/op/descriptor.h). docs/internals/recipes.md says how to add one. */
@@ -41,7 +41,7 @@
 #include "kv/store/store.h"
 
 #define KV_OP_HEADER_SIZE 32
-/* Below feature level 5, a call has at most this many kv_op_argument_count(), and KV_VALUE_SIZE_MAX bytes. */
+/* Below feature level 5, an op has at most this many arguments, and KV_VALUE_SIZE_MAX bytes. */
 #define KV_OP_ARGUMENTS_MAX 65536u
 
 /* Options that ops of several types share. All others are in the header of their type.
@@ -80,16 +80,15 @@ struct kv_op {
     uint64_t key_hash; /* 0: not known yet */
 };
 
-/* To check a long call takes long, and needs no store. So the checks get a breath of their own, which
- * they take after each KV_BREATH_BYTES (kv_allocator.breathe). Both the struct and `breathe` may be
- * NULL. */
+/* Checking a long op takes a while, so the check calls `breathe` after each KV_BREATH_BYTES to let
+ * the node send signs of life. Both the struct and `breathe` may be NULL. */
 #define KV_BREATH_BYTES 65536u
 struct kv_breath {
     void (*breathe)(void *context);
     void *context;
 };
 
-/* The key of the last changes, a stream that nobody writes (kv/store/change_feed.h). */
+/* The key under which clients read the change feed as a stream (kv/store/change_feed.h). */
 #define KV_CHANGES "raftkv.changes"
 static inline bool kv_is_changes(const struct kv_argument *key)
 {
@@ -146,20 +145,21 @@ static inline bool kv_op_next(const struct kv_op *op, size_t *offset, struct kv_
 }
 /* Writes an argument, and returns its encoded size. */
 size_t kv_argument_encode(const struct kv_argument *argument, uint8_t *bytes);
-/* Adds an argument to a call whose arguments are in `pair`. */
+/* Adds an argument to an op whose arguments are in `pair`. */
 static inline void kv_op_add(struct kv_op *op, const uint8_t *bytes, uint32_t size)
 {
     op->pair[op->count++] = (struct kv_argument){ bytes, size };
     op->arguments_size += kv_argument_size(size);
 }
-/* kv_op_encode() writes the whole call, kv_op_size() bytes. Arguments that are already in place
+/* kv_op_encode() writes the whole op, kv_op_size() bytes. Arguments that are already in place
  * are not copied. */
 static inline size_t kv_op_size(const struct kv_op *op)
 {
     return KV_OP_HEADER_SIZE + op->arguments_size;
 }
 void kv_op_encode(const struct kv_op *op, uint8_t *bytes);
-/* These write only the arguments, and the whole call as an argument of another call. */
+/* The first encodes only an op's arguments; the second encodes a whole op as an argument of a
+ * transaction. */
 void kv_op_encode_arguments(const struct kv_op *op, uint8_t *bytes);
 void kv_op_encode_argument(const struct kv_op *op, uint8_t *bytes);
 /* Reads an encoded op that was checked before (kv_op_decode() in kv/dispatch.h checks). */

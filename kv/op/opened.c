@@ -27,7 +27,7 @@ void op_open_key(const struct kv *kv, const struct op_context *ctx, const struct
 
 void op_begin_change(struct kv *kv, struct opened *opened)
 {
-    const bool is_dead = opened->found.item.version == 0; /* or not there */
+    const bool is_dead = opened->found.item.version == 0; /* or missing */
 
     if (!opened->has_changed)
         opened->old = kv_open_item(kv, &opened->found.place, is_dead);

@@ -10,7 +10,7 @@ struct opened {
     struct found found;
     struct collection elements;
     bool has_changed;
-    uint64_t old; /* see kv_open_item() */
+    uint64_t old; /* the key's digest before the change */
 };
 void op_open(const struct kv *kv, const struct op_context *ctx,
              struct opened *opened); /* first key */
@@ -23,20 +23,22 @@ bool op_put(struct kv *kv, struct opened *opened, const struct element *element)
 void op_put_there(struct kv *kv, struct opened *opened, const struct lookup *lookup,
                   const struct element *element);
 void op_end_change(struct kv *kv, struct opened *opened);
-/* With what one call adds, a collection still has a count of 32 bits: an argument takes 4 bytes. */
+/* A collection with more elements accepts no writes. So even the largest op, at 4 bytes an
+ * argument, cannot overflow its count of 32 bits. */
 #define OP_ELEMENTS_MAX (UINT32_MAX - KV_OP_SIZE_MAX / 4)
 bool op_is_full(const struct kv_item *item);
-/* Gives the key this collection and no expiry, whatever it had. Takes over the collection. */
+/* Replaces the key's value with this collection, and removes its expiry. The store then owns the
+ * collection. */
 void op_write_collection(struct kv *kv, const struct kv_argument *key,
                          struct collection *collection);
 
-/* Makes a collection of those whose keys are the call's arguments from `first` on. Returns false
- * if it has answered with an error instead. */
+/* Builds a new collection from the keys in the op's arguments from `first` on, as SUNION does.
+ * Returns false if it has replied with an error instead. */
 typedef bool op_combine(const struct kv *kv, const struct op_context *ctx, uint32_t first,
                         struct collection *result);
-/* Gives it to the call's first key, and tells its length. */
+/* Stores the result of `combine` in the op's first key, and replies with its number of elements. */
 void op_store_result(struct kv *kv, const struct op_context *ctx, op_combine *combine);
-/* Tells its elements. */
+/* Replies with the elements of the result of `combine`, and frees it. */
 void op_reply_result(const struct kv *kv, const struct op_context *ctx, op_combine *combine,
                      void (*tell)(const struct op_context *ctx, const struct collection *result));
 

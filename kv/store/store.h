@@ -11,7 +11,7 @@
 #include "kv/base/slot.h"
 #include "kv/store/image.h"
 
-/* One kv_begin() frees at most this many dead keys. */
+/* One kv_begin() frees at most this many expired keys. */
 #define KV_EXPIRE_MAX 256
 
 struct kv; /* opaque */
@@ -40,21 +40,23 @@ void kv_count_keys(const struct kv *kv, uint32_t number, uint64_t *keys, uint64_
 bool kv_has_cleared(const struct kv *kv);
 void kv_free_cleared(struct kv *kv, uint32_t blocks);
 
-/* The changes of one entry do at most this much work beyond what its size stands for, and so does a
- * read: about 17 s (kv/op/work.h). Part of what a log means. */
+/* The most work that the writes of one entry may do, and also one read: about 17 s (kv/op/work.h).
+ * Work in proportion to the entry's own bytes is not counted. All nodes must agree on this
+ * number. */
 #define KV_WORK_MAX (UINT64_C(1) << 34)
 
-/* They hold until they are set again. A store begins below level 5, without a limit on answers. */
+/* Limits on ops, which hold until they are set again. A new store is below feature level 5, and has
+ * no limit on replies. */
 struct kv_limits {
-    /* Whether the log has feature level 5. Below it, changes are not bounded by KV_WORK_MAX, but
+    /* Whether the log has feature level 5. Below it, writes are not bounded by KV_WORK_MAX, but
      * KV_OP_LINSERT and KV_OP_LREM fail in a long list. */
     bool is_level_5;
-    uint64_t reply_max; /* this node refuses a read if its answer may have more bytes */
+    uint64_t reply_max; /* this node refuses a read if its reply may have more bytes */
 };
 void kv_set_limits(struct kv *kv, const struct kv_limits *limits);
 
-/* The work of all changes since this store was made or loaded, beyond what the size of their entries
- * stands for. About nanoseconds, and the same on every node for the same entries. */
+/* The work of all writes since this store was made or loaded, in about nanoseconds (kv/op/work.h).
+ * It is the same on every node for the same entries. */
 uint64_t kv_work_done(const struct kv *kv);
 
 /* Begins the next entry, which carries the log clock `clock_ms`. If the clock is lower than the one
@@ -104,33 +106,33 @@ uint64_t kv_scan(const struct kv *kv, uint32_t slot, uint64_t cursor, kv_visit *
 uint64_t kv_digest(struct kv *kv);
 
 struct kv_stats {
-    uint64_t keys;         /* includes dead keys that are not yet freed */
+    uint64_t keys;         /* includes expired keys that are not yet freed */
     uint64_t expiring;     /* how many of them have an expiry */
-    uint64_t users;        /* kv/types/acl.h */
+    uint64_t users;        /* ACL users (kv/types/acl.h) */
     uint64_t memory_bytes; /* allocated for keys, values and all structures */
-    /* The same as if COPY had shared no pages: a snapshot has each copy whole, so a start needs this. */
+    /* The memory if COPY had shared no pages. A snapshot has each copy whole, so a restart needs
+     * this much. */
     uint64_t store_bytes;
-    uint64_t cleared_bytes; /* allocated for what kv_free_cleared() will free */
-    uint64_t
-        changes_bytes; /* allocated for the last changes (kv/store/change_feed.h), besides these */
+    uint64_t cleared_bytes;  /* allocated for what kv_free_cleared() will free */
+    uint64_t changes_bytes;  /* allocated for the change feed; no part of the above */
     uint64_t last_version;   /* the highest version ever given */
     uint64_t clock_ms;       /* the last applied log clock */
-    uint64_t next_expiry_ms; /* the earliest expiry, dead keys included; 0: no key expires */
+    uint64_t next_expiry_ms; /* the earliest expiry, expired keys included; 0: no key expires */
 };
 void kv_stats(const struct kv *kv, struct kv_stats *stats); /* O(1) */
 
-/* Whether there are dead keys to free. If so, the leader appends another clock entry. */
+/* Whether there are expired keys to free. If so, the leader appends another clock entry. */
 bool kv_has_expired(const struct kv *kv);
 
 /* Saving hands out all items as they are at one moment, in slices, while the store goes on being
- * written. It copies only those pages of large collections that are changed meanwhile. Answers and
+ * written. It copies only those pages of large collections that are changed meanwhile. Replies and
  * digests are the same as without a save.
  *
  *     kv_save_start(kv, write_item, file, &image);      the moment
  *     while (kv_save_step(kv, 65536))                   a slice a turn
  *         …                                             kv_begin, kv_apply: as usual
  *
- * Each item of that moment is handed out exactly once, as it was then; so are dead keys that are
+ * Each item of that moment is handed out exactly once, as it was then; so are expired keys that are
  * not yet freed. kv_save_step() hands out most of them. If an item is about to change before its
  * turn, the kv_apply() or kv_begin() that changes it hands it out first. The order of the items has
  * no meaning, except that the parts of a large collection follow its own item, in their order
@@ -140,21 +142,21 @@ bool kv_has_expired(const struct kv *kv);
  * bytes only until it returns. */
 typedef void kv_save_item(void *context, const struct kv_item *item);
 
-/* Begins a save; none may be under way. Describes what is being saved in `image`. Hands out nothing
+/* Begins a save; none may be in progress. Describes what is being saved in `image`. Hands out nothing
  * yet. */
 void kv_save_start(struct kv *kv, kv_save_item *save, void *context, struct kv_image *image);
 
 /* Hands out more items, until their encoded size reaches `bytes` or a bounded number of buckets was
  * searched. A bucket of the hash table is always handed out whole, so there may be a few items
  * more. Returns false when all items have been handed out, which ends the save. A save must be
- * under way. */
+ * in progress. */
 bool kv_save_step(struct kv *kv, size_t bytes);
 
-/* Cancels the save; harmless if none is under way. kv_free() does the same. */
+/* Cancels the save; harmless if none is in progress. kv_free() does the same. */
 void kv_save_stop(struct kv *kv);
 bool kv_is_saving(const struct kv *kv);
 
-/* Loading builds a store that equals the saved one. From then on the same calls give the same
+/* Loading builds a store that equals the saved one. From then on the same ops give the same
  * results, digests and versions, and keys expire in the same order. Only the sizes in bytes and the
  * bounds of kv_op_cost() may be lower, and scans may be divided into different steps, since these
  * depend on the past of a store. A cursor of one store is valid in the other.
@@ -169,15 +171,16 @@ bool kv_is_saving(const struct kv *kv);
 struct kv *kv_load_start(const struct kv_allocator *allocator, const uint8_t *hash_key,
                          const struct kv_image *image);
 
-/* Returns false, and does nothing, if the image cannot contain the item: if the item is not
- * possible (kv/store/image.h), if its version is later than the image's, or if there are too many items.
+/* Returns false, and does nothing, if the image cannot contain the item: if the item is
+ * not valid (kv/store/image.h), if its version is later than the image's, or if there are too many items.
  * Also returns false if the store has no room for the item; the saved store had. */
 bool kv_load_item(struct kv *kv, const struct kv_item *item);
 
-/* After its last part, a large sorted set takes as much work again. Does some of it, and returns how
- * many bytes it has moved; 0: there is none. kv_load_item() and kv_load_end() do what is left. */
+/* After the last part of a large sorted set is loaded, its second tree is still to be built. This
+ * does some of that, and returns how many bytes it has moved; 0: nothing is left. kv_load_item()
+ * and kv_load_end() finish it. */
 size_t kv_load_rest(struct kv *kv);
 
-/* Whether the image is possible, and the number of keys and the digest match it. They do not match
+/* Whether the image is valid, and the number of keys and the digest match it. They do not match
  * if a key came twice. If it returns false, the store can only be freed. */
 bool kv_load_end(struct kv *kv);

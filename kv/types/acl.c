@@ -5,7 +5,7 @@
 #define TEXT(text) ((struct kv_argument){ (const uint8_t *)(text), sizeof(text) - 1 })
 #define NEW_USER "off -@all "
 
-/* -- Words ------------------------------------------------------------------------------------- */
+/* -- Rules ------------------------------------------------------------------------------------- */
 
 static bool is_word(const struct kv_argument *word, const char *text)
 {
@@ -17,7 +17,7 @@ static bool has_front(const struct kv_argument *word, const char *front)
     return word->size >= strlen(front) && memcmp(word->bytes, front, strlen(front)) == 0;
 }
 
-/* Whether both are the same after so many bytes. */
+/* Whether two rules are equal after prefixes of these lengths. */
 static bool ends_like(const struct kv_argument *word, size_t word_front,
                       const struct kv_argument *old, size_t old_front)
 {
@@ -25,7 +25,7 @@ static bool ends_like(const struct kv_argument *word, size_t word_front,
            memcmp(word->bytes + word_front, old->bytes + old_front, old->size - old_front) == 0;
 }
 
-/* Whether a rule about a command or category makes an older one void. */
+/* Whether a new rule about a command or category makes an older rule irrelevant. */
 static bool overrules(const struct kv_argument *word, const struct kv_argument *old)
 {
     if ((*old->bytes != '+' && *old->bytes != '-') || is_word(word, "+@all") ||
@@ -35,7 +35,7 @@ static bool overrules(const struct kv_argument *word, const struct kv_argument *
            memcmp(word->bytes + 1, old->bytes + 1, word->size - 1) == 0;
 }
 
-/* Whether the old word goes when the new one comes. */
+/* Whether a new rule removes this old one from the user. */
 static bool replaces(const struct kv_argument *word, const struct kv_argument *old)
 {
     const bool is_of_password = *old->bytes == '#' || is_word(old, "nopass");
@@ -64,7 +64,7 @@ static bool replaces(const struct kv_argument *word, const struct kv_argument *o
     }
 }
 
-/* Whether the word stays, and does not only take others away. */
+/* Whether a rule is stored. Those such as `resetkeys` and `!HASH` only remove other rules. */
 static bool stays(const struct kv_argument *word)
 {
     return *word->bytes != '!' && !has_front(word, "reset");
@@ -81,7 +81,7 @@ static bool has(const uint8_t *rights, uint32_t size, const struct kv_argument *
     return false;
 }
 
-/* Why the word would have no effect; NULL: it has one. */
+/* Redis's error for a rule that would have no effect; NULL if it has one. */
 static const char *why_void(const uint8_t *rights, uint32_t size, const struct kv_argument *word)
 {
     const struct kv_argument all_keys = TEXT("~*"), all_channels = TEXT("&*");
@@ -105,7 +105,7 @@ static const char *why_void(const uint8_t *rights, uint32_t size, const struct k
                  "does not exist";
 }
 
-/* Changes the `size` bytes of rights, and returns their new size. */
+/* Applies one rule to the `size` bytes of a user's rules, and returns their new size. */
 static uint32_t change(uint8_t *rights, uint32_t size, const struct kv_argument *word)
 {
     uint32_t kept = 0;
@@ -140,7 +140,7 @@ const char *kv_change_rights(uint8_t *rights, uint32_t *size, const struct kv_ar
     return refusal;
 }
 
-/* -- Calls ------------------------------------------------------------------------------------- */
+/* -- Ops --------------------------------------------------------------------------------------- */
 
 static void tell_change(const struct kv *kv)
 {
@@ -150,7 +150,7 @@ static void tell_change(const struct kv *kv)
         observer->on_users(observer->context);
 }
 
-/* The rights before a change; of a new user: none. */
+/* The rules that a user has before ACL SETUSER: the stored ones, or those of a new user. */
 static struct kv_argument rights_of(const struct found *user, const struct kv_argument *name)
 {
     if (user->item.version > 0)
@@ -165,7 +165,7 @@ static void acl_setuser(struct kv *kv, const struct op_context *ctx)
     struct found user;
     size_t offset = 0;
 
-    kv->store->observed = NULL; /* this is no event of a key */
+    kv->store->observed = NULL; /* users have no keyspace notifications */
     (void)kv_op_next(ctx->op, &offset, &name);
     (void)op_find(users, &name, &user);
     const struct kv_argument before = rights_of(&user, &name);
@@ -188,7 +188,7 @@ static void acl_setuser(struct kv *kv, const struct op_context *ctx)
     op_scratch_release(users, rights, room);
 }
 
-/* Whether all names and words have a size that they may have. */
+/* Whether all user names and rules have an allowed size, and neither spaces nor NULs. */
 static bool users_are_valid(const struct kv_op *op)
 {
     const bool are_names = op->opcode == KV_OP_ACL_DELUSER;
@@ -204,7 +204,7 @@ static bool users_are_valid(const struct kv_op *op)
     return op->arguments_size <= KV_USER_RIGHTS_MAX;
 }
 
-/* Whether the call only switches a user off who is in the store already, or is the default one. */
+/* Whether the op is `ACL SETUSER name off` for a user that exists, which needs no memory. */
 static bool switches_off(const struct estimate *estimate)
 {
     static const struct kv_argument off = { (const uint8_t *)"off", 3 };
@@ -217,8 +217,8 @@ static bool switches_off(const struct estimate *estimate)
             op_find(kv_database(estimate->kv, KV_USERS), &estimate->key, &user));
 }
 
-/* A user can be locked out however full the store is. Each word is compared with all that the user
- * has. */
+/* Changes of users may use the reserve, so that a user can be locked out however full the store
+ * is. */
 static void users_cost(const struct estimate *estimate)
 {
     const struct kv_op *op = estimate->op;
@@ -230,7 +230,9 @@ static void users_cost(const struct estimate *estimate)
 }
 
 /* ACL_SETUSER username rule… (kv/types/acl.h) -> OK. */
-OP_DEFINE(ACL_SETUSER, LEVEL(4), ACL(OP_WITHOUT_KEYS), .name = "acl_setuser", .flags = OP_CHANGES_USERS, .arguments = { .values = 1, .optional = KV_USER_WORDS_MAX }, .is_valid = users_are_valid, .apply = acl_setuser, .cost = users_cost);
+OP_DEFINE(ACL_SETUSER, LEVEL(4), ACL(OP_WITHOUT_KEYS), .name = "acl_setuser",
+          .flags = OP_CHANGES_USERS, .arguments = { .values = 1, .optional = KV_USER_WORDS_MAX },
+          .is_valid = users_are_valid, .apply = acl_setuser, .cost = users_cost);
 
 static void store_default(struct kv *users)
 {
@@ -264,7 +266,11 @@ static void acl_deluser(struct kv *kv, const struct op_context *ctx)
 }
 
 /* ACL_DELUSER username… -> how many users were deleted. */
-OP_DEFINE(ACL_DELUSER, LEVEL(4), ACL(OP_WITHOUT_KEYS), .name = "acl_deluser", .flags = OP_CHANGES_USERS, .arguments = { .values = 1, .optional = KV_USER_WORDS_MAX - 1 }, .options = DELUSER_KEEP_DEFAULT, .is_valid = users_are_valid, .apply = acl_deluser, .cost = users_cost);
+OP_DEFINE(ACL_DELUSER, LEVEL(4), ACL(OP_WITHOUT_KEYS), .name = "acl_deluser",
+          .flags = OP_CHANGES_USERS,
+          .arguments = { .values = 1, .optional = KV_USER_WORDS_MAX - 1 },
+          .options = DELUSER_KEEP_DEFAULT, .is_valid = users_are_valid, .apply = acl_deluser,
+          .cost = users_cost);
 
 /* -- All of them ------------------------------------------------------------------------------- */
 

@@ -1,4 +1,4 @@
-/* Calls about bit fields. */
+/* BITFIELD and BITFIELD_RO. */
 #include "kv/types/bitfield.h"
 
 #include <string.h>
@@ -115,7 +115,7 @@ static bool change(const struct kv_field *field, wide was, wide *number)
     return field->overflow != KV_FIELD_FAIL;
 }
 
-/* -- Calls ------------------------------------------------------------------------------------- */
+/* -- Ops --------------------------------------------------------------------------------------- */
 
 static void bitfield_ro(const struct kv *kv, const struct op_context *ctx)
 {
@@ -151,7 +151,7 @@ static bool fields_change(const struct kv_op *op, const struct kv_item *item)
     return fields_end(op) > item->value_size;
 }
 
-/* A value whose fields change: a copy, or the stored one. */
+/* The string that BITFIELD writes to: a copy, or the stored one if it is changed in place. */
 struct target {
     struct kv *kv;
     struct found old;
@@ -190,7 +190,8 @@ static void write_field(struct target *target, const struct kv_field *field, uin
     change_in_place(target, &(struct item_change){ bytes, field->offset / 8, size, target->size });
 }
 
-/* Each field in place hashes a part. With more of them than parts, a copy is less work. */
+/* Chooses between a copy and a change in place. In place, each field hashes one chunk again, so a
+ * copy is less work if there are more fields than chunks. */
 static void begin_change(const struct op_context *ctx, struct target *target)
 {
     struct kv *kv = target->kv;

@@ -18,7 +18,7 @@ struct kv_field {
     int64_t number;  /* to set or add */
 };
 
-/* A field as an argument of a call (kv/op/op.h):
+/* A field as an argument of an op (kv/op/op.h):
  *
  *     offset size
  *     0      1    action

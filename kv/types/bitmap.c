@@ -1,4 +1,4 @@
-/* Calls about the bits of a value. As in Redis, bit 0 is the highest bit of the first byte. */
+/* Bitmaps: SETBIT, BITOP and their kin. As in Redis, bit 0 is the highest bit of the first byte. */
 #include "kv/types/bitmap.h"
 
 #include <string.h>
@@ -132,7 +132,7 @@ static void bitop(struct kv *kv, const struct op_context *ctx)
     op_reply_number(ctx, (int64_t)size);
 }
 
-/* Several values are combined into one, which is as long as the longest. */
+/* The result of BITOP is as long as its longest source. */
 static void bitop_cost(const struct estimate *estimate)
 {
     const struct kv_argument *to = &estimate->key;
@@ -218,7 +218,7 @@ static struct range in_bits(struct range bytes)
     return (struct range){ bytes.from * 8, bytes.size * 8 };
 }
 
-/* The range of bits that the call names. */
+/* The range of bits that the op names. */
 static struct range named_bits(const struct op_context *ctx, uint64_t size, bool is_strict)
 {
     return op_has(ctx, BITMAP_BIT) ? op_range(ctx->op, size * 8, is_strict)
@@ -252,7 +252,7 @@ OP_DEFINE(BITCOUNT, LEVEL(3), ACL(OP_READS), .name = "bitcount", .types = OP_TYP
           .arguments = { .keys = 1 }, .numbers = { OP_INTEGER, OP_INTEGER }, .options = BITMAP_BIT,
           .read = bitcount, .cost = bitcount_cost);
 
-/* As in Redis, a value counts as followed by endless zeros, unless the call gives an end. */
+/* As in Redis, a value counts as followed by endless zeros, unless the op gives an end. */
 static void bitpos(const struct kv *kv, const struct op_context *ctx)
 {
     struct kv_argument arguments[2]; /* key, bit */

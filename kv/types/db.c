@@ -26,7 +26,7 @@ static void flushdb(struct kv *kv, const struct op_context *ctx)
     op_reply_plain(ctx, KV_REPLY_OK);
 }
 
-/* Its work is the size of the tables. */
+/* The work of a flush is estimated by the size of the hash tables that it replaces. */
 static void flushdb_cost(const struct estimate *estimate)
 {
     uint64_t databases = estimate->op->numbers[0] == 0 ? 1 : estimate->kv->store->database_count;
@@ -36,9 +36,10 @@ static void flushdb_cost(const struct estimate *estimate)
 }
 
 /* FLUSHDB; 1 for FLUSHALL -> OK. */
-OP_DEFINE(FLUSHDB, LEVEL(3), ACL(OP_UPDATES | OP_ON_ALL_KEYS), .name = "flushall", .flags = OP_FLUSHES, .numbers = { OP_BOOLEAN }, .apply = flushdb, .cost = flushdb_cost);
+OP_DEFINE(FLUSHDB, LEVEL(3), ACL(OP_UPDATES | OP_ON_ALL_KEYS), .name = "flushall",
+          .flags = OP_FLUSHES, .numbers = { OP_BOOLEAN }, .apply = flushdb, .cost = flushdb_cost);
 
-/* Whatever is in them: a database itself is small. */
+/* Exchanges the two structs, which are small however many keys they point to. */
 static void swapdb(struct kv *kv, const struct op_context *ctx)
 {
     struct kv *one = kv_database_of(kv, (uint32_t)ctx->op->numbers[0]);
@@ -63,15 +64,15 @@ static void swapdb(struct kv *kv, const struct op_context *ctx)
     op_reply_plain(ctx, KV_REPLY_OK);
 }
 
-/* Any key may have any other value afterwards. */
+/* After SWAPDB, any key may have any value of the other database. */
 static void swapdb_cost(const struct estimate *estimate)
 {
     const int64_t *numbers = estimate->op->numbers;
 
     estimate->cost->collection =
         cost_weight_of_bytes(COLLECTION_PACKED_MAX +
-                        larger(kv_database(estimate->kv, (uint32_t)numbers[0])->pages_bytes,
-                               kv_database(estimate->kv, (uint32_t)numbers[1])->pages_bytes));
+                             larger(kv_database(estimate->kv, (uint32_t)numbers[0])->pages_bytes,
+                                    kv_database(estimate->kv, (uint32_t)numbers[1])->pages_bytes));
     estimate->cost->takes = true;
     cost_writes_value(estimate, estimate->kv->store->value_size_max);
     cost_adds_element(estimate, estimate->kv->store->element_size_max);
@@ -79,7 +80,8 @@ static void swapdb_cost(const struct estimate *estimate)
 }
 
 /* SWAPDB; two databases -> OK. The databases exchange their keys. */
-OP_DEFINE(SWAPDB, LEVEL(4), ACL(OP_UPDATES | OP_ON_ALL_KEYS), .name = "swapdb", .numbers = { OP_DATABASE, OP_DATABASE }, .apply = swapdb, .cost = swapdb_cost);
+OP_DEFINE(SWAPDB, LEVEL(4), ACL(OP_UPDATES | OP_ON_ALL_KEYS), .name = "swapdb",
+          .numbers = { OP_DATABASE, OP_DATABASE }, .apply = swapdb, .cost = swapdb_cost);
 
 static void dbsize(const struct kv *kv, const struct op_context *ctx)
 {
@@ -87,4 +89,5 @@ static void dbsize(const struct kv *kv, const struct op_context *ctx)
 }
 
 /* DBSIZE -> the number of keys, including expired ones that are not yet freed. */
-OP_DEFINE(DBSIZE, LEVEL(3), ACL(OP_WITHOUT_KEYS), .name = "dbsize", .flags = OP_SEARCHES_KEYSPACE, .read = dbsize, .cost = cost_small);
+OP_DEFINE(DBSIZE, LEVEL(3), ACL(OP_WITHOUT_KEYS), .name = "dbsize", .flags = OP_SEARCHES_KEYSPACE,
+          .read = dbsize, .cost = cost_small);

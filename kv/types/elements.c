@@ -30,7 +30,8 @@ bool elements_put(struct kv *kv, const struct op_context *ctx, bool replaces, in
     *added = 0;
     op_open(kv, ctx, &opened);
     skip_key(ctx->op, &at);
-    while (kv_op_next(ctx->op, &at, &element.name) && (!has_values || kv_op_next(ctx->op, &at, &element.value))) {
+    while (kv_op_next(ctx->op, &at, &element.name) &&
+           (!has_values || kv_op_next(ctx->op, &at, &element.value))) {
         const bool is_new = !collection_look_up(&opened.elements, &element.name, &lookup);
         if (is_new || replaces)
             op_put_there(kv, &opened, &lookup, &element);
@@ -71,7 +72,7 @@ void elements_count(const struct kv *kv, const struct op_context *ctx)
 }
 
 void elements_reply_each(const struct kv *kv, const struct op_context *ctx,
-                      void (*tell)(const struct op_context *ctx, const struct element *found))
+                         void (*tell)(const struct op_context *ctx, const struct element *found))
 {
     struct kv_argument name;
     struct element found;
@@ -132,11 +133,11 @@ void op_reply_members(const struct op_context *ctx, const struct collection *set
         element_reply_name(ctx, &member);
 }
 
-/* -- By chance --------------------------------------------------------------------------------- */
+/* -- Random elements --------------------------------------------------------------------------- */
 
-/* The i-th of `count` places, in an order that depends on `random`: a Feistel network over the bits
- * of the places, repeated while it leads beyond them. So places are drawn without a list of those
- * that were. */
+/* The i-th rank of a random permutation of `count` ranks: a Feistel network over the rank's bits,
+ * repeated while the result is out of range. So distinct ranks are drawn without remembering the
+ * earlier ones. */
 static uint32_t shuffled(uint32_t i, uint32_t count, uint64_t random)
 {
     uint32_t half = 1;
@@ -180,8 +181,8 @@ void elements_random(const struct kv *kv, const struct op_context *ctx)
     else if (count == 0)
         op_reply_plain(ctx, KV_REPLY_NULL);
     for (int64_t i = 0; i < told; i++) {
-        uint32_t place =
-            wanted < 0 ? elements_random_rank(count, &random) : shuffled((uint32_t)i, count, random);
+        uint32_t place = wanted < 0 ? elements_random_rank(count, &random)
+                                    : shuffled((uint32_t)i, count, random);
         collection_at(&opened.elements, place, &element);
         if (with_values)
             op_reply(ctx, &(struct kv_reply){ KV_REPLY_PAIR, .number = 2 });
@@ -231,9 +232,9 @@ static void tell_match(void *context, const struct element *element)
     scan->told++;
 }
 
-/* Finds matches from `cursor` on, and returns the next cursor. If the pattern runs out of steps,
- * the scan stops before the elements with which it does. A step may visit nothing: in the index of
- * a sorted set, whose members were removed. */
+/* Finds matching elements from `cursor` on, and returns the next cursor. If the pattern runs out of
+ * steps, the scan stops before the elements that it was comparing. A step may visit nothing, if it
+ * meets only stale entries in a sorted set's index. */
 static uint32_t find_matches(struct scan *scan, const struct collection *collection,
                              uint32_t cursor)
 {

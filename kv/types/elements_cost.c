@@ -3,7 +3,7 @@
 #include "kv/base/decimal.h"
 #include "kv/types/scan.h"
 
-/* What each element takes in an answer besides its bytes. */
+/* What each element takes in a reply besides its bytes. */
 static uint64_t reply_overhead(const struct opened *opened)
 {
     const enum kv_type type = opened->elements.type;
@@ -82,7 +82,8 @@ uint64_t cost_reply_of_any(const struct estimate *estimate, const struct measure
                    now->told + cost_reply_unknown(estimate));
 }
 
-/* The memory for a change of `count` elements, whose pages are copied if others hold them. */
+/* The memory for changing `count` elements, whose pages are copied if a snapshot or a COPY shares
+ * them. */
 static uint64_t size_copied(const struct estimate *estimate, uint64_t count)
 {
     struct opened opened;
@@ -129,7 +130,8 @@ void cost_builds(const struct estimate *estimate, const struct measured *members
     estimate->cost->grown = bytes + 32 * members->count + (is_sorted ? 2 * pages : pages) +
                             estimate->key.size + COST_ITEM_BYTES + cost_copies(estimate, sources) +
                             (uint64_t)estimate->op->count * OP_SOURCE_BYTES;
-    if (!estimate->kv->store->limits.is_level_5) { /* nothing bounds its work later */
+    if (!estimate->kv->store->limits
+             .is_level_5) { /* older nodes do not limit the work when the op runs */
         const uint64_t unknown = estimate->in_flight.collection + estimate->in_flight.added;
         estimate->cost->work +=
             work_times(estimate->op->count, unknown * (WORK_MEMBER / OP_WEIGHT_BYTES));
@@ -146,8 +148,8 @@ void cost_put(const struct estimate *estimate)
     cost_puts(estimate, has_pairs ? estimate->op->count / 2 : estimate->op->count - 1);
 }
 
-/* Memory is not counted, because removing elements is a way to make room. What is left may be
- * packed. */
+/* No memory is counted, so that a full store still accepts removals. What is left may be packed
+ * into the key's value. */
 void cost_remove(const struct estimate *estimate)
 {
     cost_writes_value(estimate, COLLECTION_PACKED_MIN);
@@ -166,7 +168,7 @@ void cost_all(const struct estimate *estimate)
                  cost_measure(estimate, &estimate->key).told + cost_reply_unknown(estimate));
 }
 
-/* A scan ends with the element with which it has found enough. */
+/* The reply may exceed SCAN_BYTES_MAX by the one element that reaches it. */
 void cost_scan_elements(const struct estimate *estimate)
 {
     const uint64_t all = cost_measure(estimate, &estimate->key).told + estimate->in_flight.grown;

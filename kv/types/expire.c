@@ -1,6 +1,6 @@
-/* Calls about expiries, and the conversion between the two clocks: keys expire by the log clock,
- * but clients use Unix time. The store's `unix_ms` is Unix time minus the log clock, and 0 until
- * the log has a KV_OP_SET_UNIX_TIME. */
+/* EXPIRE, PERSIST, GETEX and TTL. Keys expire by the log clock, but clients use Unix time. The
+ * store's `unix_ms` is Unix time minus the log clock, and 0 until the log has a
+ * KV_OP_SET_UNIX_TIME. */
 #include "kv/types/expire.h"
 
 #include "kv/op/cost.h"
@@ -56,7 +56,7 @@ static void expire(struct kv *kv, const struct op_context *ctx)
 
 #define EXPIRY_BYTES 32u /* the memory of a slot in the expiry heap, at most */
 
-/* Whether the call may give an expiry to a key that has none. */
+/* Whether the op may give an expiry to a key that has none. */
 static bool may_add_expiry(const struct estimate *estimate)
 {
     struct found found;
@@ -67,7 +67,8 @@ static bool may_add_expiry(const struct estimate *estimate)
            (op_find(estimate->kv, &estimate->key, &found) && found.item.expires_ms == 0);
 }
 
-/* A long value stays where it is. To let keys expire is a way to make room. */
+/* Only the expiry needs memory. It may use the reserve of a full store, since expiring keys free
+ * memory. */
 static void expire_cost(const struct estimate *estimate)
 {
     estimate->cost->grown = may_add_expiry(estimate) ? EXPIRY_BYTES : 0;
@@ -133,7 +134,7 @@ OP_DEFINE(GETEX, LEVEL(3), ACL(OP_UPDATES), .name = "getex", .types = OP_TYPE_ST
           .options = KV_AT_TIME | KV_AT_NEVER, .rivals = { KV_AT_TIME | KV_AT_NEVER },
           .apply = getex, .cost = getex_cost, .notify = getex_notify);
 
-/* Returns 0 to INT64_MAX. */
+/* Converts an expiry from the log clock to Unix time, clamped to 0 … INT64_MAX. */
 static int64_t unix_ms_of(const struct kv *kv, uint64_t expires_ms)
 {
     int64_t ms;

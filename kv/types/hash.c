@@ -22,8 +22,8 @@ OP_DEFINE(HSET, LEVEL(4), ACL(OP_WRITES), .name = "hset", .types = OP_TYPE_HASH,
           .options = HSET_NX | HSET_OK, .apply = hset, .cost = cost_put,
           .event = { KV_EVENT_HASH, "hset" });
 
-/* Returns false if no snapshot could have the element, since the sum can be longer than the call's
- * number. It has then answered with an error. */
+/* Writes the sum to the field. If field and sum together are longer than a snapshot can hold,
+ * replies with an error and returns false. */
 static bool put_sum(struct kv *kv, const struct op_context *ctx, struct opened *hash,
                     const struct kv_argument *field, const struct sum *sum)
 {

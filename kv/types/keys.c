@@ -3,8 +3,8 @@
 
 #include "kv/op/cost.h"
 
-/* Whether the entry has the work left to give this value another key. If
- * not, answers with an error. */
+/* Reserves the work for copying this value to another key. If too little is left, replies with an
+ * error. */
 static bool may_copy(const struct kv *kv, const struct op_context *ctx, const struct kv_item *item)
 {
     const struct collection_value value = kv_collection_of(item);
@@ -49,7 +49,7 @@ static void rename_key(struct kv *kv, const struct op_context *ctx)
         op_reply_plain(ctx, KV_REPLY_OK);
 }
 
-/* For a call that gives the value of the first key another key. Returns its item. */
+/* Counts that the op copies or moves the value of its first key. Returns that key's item. */
 static struct kv_item passes_key(const struct estimate *estimate)
 {
     const uint64_t size = cost_value_size(estimate, &estimate->key);
@@ -63,7 +63,8 @@ static struct kv_item passes_key(const struct estimate *estimate)
     return found.item;
 }
 
-/* A key is often renamed to be worked off, or to replace another. */
+/* RENAME may use the reserve of a full store: clients often rename a key to consume it, or to
+ * replace another. */
 static void rename_cost(const struct estimate *estimate)
 {
     (void)passes_key(estimate);
@@ -266,8 +267,8 @@ static void type(const struct kv *kv, const struct op_context *ctx)
 OP_DEFINE(TYPE, LEVEL(3), ACL(OP_METADATA), .name = "type", .arguments = { .keys = 1 },
           .read = type, .cost = cost_small);
 
-/* All strings are stored in the same way. The answers are what Redis would say of a number, a short
- * value and a long one. */
+/* raftkv stores all strings alike. OBJECT ENCODING imitates Redis, which says "embstr" up to this
+ * length. */
 #define SHORT_SIZE_MAX 44
 
 static const char *encoding_of(const struct kv_item *item)

@@ -4,7 +4,8 @@
 #include "kv/collection/builder.h"
 #include "kv/types/elements.h"
 
-/* The place that the call's first number means. Returns false if the list has no such place. */
+/* Resolves the index in the op's first number; a negative one counts from the tail. Returns false
+ * if it is out of range. */
 static bool find_place(const struct op_context *ctx, uint32_t count, uint32_t *place)
 {
     int64_t index = ctx->op->numbers[0];
@@ -78,7 +79,7 @@ OP_DEFINE(LPUSH, LEVEL(4), ACL(OP_WRITES), .name = "lpush", .types = OP_TYPE_LIS
           .cost = cost_put, .notify = lpush_notify,
           .wakes = { .on = OP_ON_LIST, .count = lpush_count });
 
-/* Tells `wanted` elements from one end on, and removes them. */
+/* Replies with up to `wanted` elements from one end of the list, and removes them. */
 static void pop(struct kv *kv, const struct op_context *ctx, struct opened *list, int64_t wanted)
 {
     const bool is_right = op_has(ctx, LIST_RIGHT);
@@ -127,7 +128,6 @@ OP_DEFINE(LPOP, LEVEL(4), ACL(OP_UPDATES), .name = "lpop", .types = OP_TYPE_LIST
           .options = LIST_RIGHT | KV_WITH_COUNT, .apply = lpop, .cost = lpop_cost,
           .notify = lpop_notify);
 
-/* From the first of the lists that has elements. */
 static void lmpop(struct kv *kv, const struct op_context *ctx)
 {
     const int64_t wanted = op_count_given(ctx->op);
@@ -171,8 +171,8 @@ OP_DEFINE(LMPOP, LEVEL(4), ACL(OP_UPDATES), .name = "lmpop", .types = OP_TYPE_LI
           .apply = lmpop, .cost = lmpop_cost, .notify = lpop_notify,
           .blocks = { .on = OP_ON_LIST, .put_back = lmpop_put_back });
 
-/* The element is copied, since other bytes move when it is removed. A list that gives it to itself
- * does not become empty in between. */
+/* LMOVE copies the element, since removing it moves the list's bytes. If source and destination are
+ * one list, its key is not deleted in between. */
 static void lmove(struct kv *kv, const struct op_context *ctx)
 {
     struct kv_argument keys[2];
@@ -207,7 +207,7 @@ static void lmove(struct kv *kv, const struct op_context *ctx)
     op_scratch_release(kv, bytes, size + 1);
 }
 
-/* The size of the element of a list at this place; negative: from the end. */
+/* The size of the element of a list at this index; negative: from the end. */
 static uint64_t size_of_one(const struct estimate *estimate, int64_t place)
 {
     struct opened list;
@@ -255,7 +255,7 @@ OP_DEFINE(LMOVE, LEVEL(4), ACL(OP_UPDATES, OP_WRITES), .name = "lmove", .types =
           .notify = lmove_notify, .blocks = { .on = OP_ON_LIST },
           .wakes = { .on = OP_ON_LIST, .key = 1 });
 
-/* -- By place ---------------------------------------------------------------------------------- */
+/* -- By index ---------------------------------------------------------------------------------- */
 
 static void lset(struct kv *kv, const struct op_context *ctx)
 {
@@ -365,7 +365,7 @@ OP_DEFINE(LRANGE, LEVEL(4), ACL(OP_READS), .name = "lrange", .types = OP_TYPE_LI
 
 /* -- By value ---------------------------------------------------------------------------------- */
 
-/* Goes on to the next element that is equal to `wanted`, and returns its place; NO_PLACE: there is
+/* Goes on to the next element that is equal to `wanted`, and returns its index; NO_PLACE: there is
  * none. */
 #define NO_PLACE UINT32_MAX
 static uint32_t find_next(struct walk *walk, const struct kv_argument *wanted)
@@ -378,7 +378,7 @@ static uint32_t find_next(struct walk *walk, const struct kv_argument *wanted)
     return NO_PLACE;
 }
 
-/* How many elements the call looks at, at most. */
+/* How many elements a search may compare: the MAXLEN of LPOS, or all. */
 static uint64_t search_max(const struct kv_op *op)
 {
     struct kv_argument arguments[3]; /* key, element, how many to look at */
@@ -390,13 +390,13 @@ static uint64_t search_max(const struct kv_op *op)
     return most > 0 && most < UINT32_MAX ? most : UINT32_MAX;
 }
 
-/* The call's first number without its sign, which says from which end it searches. */
+/* The count of LREM or the RANK of LPOS, without the sign that gives the direction. */
 static uint64_t magnitude(const struct kv_op *op)
 {
     return op->numbers[0] < 0 ? 0 - (uint64_t)op->numbers[0] : (uint64_t)op->numbers[0];
 }
 
-/* After how many matches the call has enough. */
+/* After how many matches a search can stop. */
 static uint64_t matches_max(const struct kv_op *op)
 {
     if (op->opcode == KV_OP_LINSERT)
@@ -406,30 +406,30 @@ static uint64_t matches_max(const struct kv_op *op)
     return op_count_given(op) == 0 ? UINT64_MAX : magnitude(op) - 1 + (uint64_t)op_count_given(op);
 }
 
-/* The elements that are equal to the call's second argument, as far as it searches. */
+/* The result of a search for the op's second argument in a list. */
 struct matches {
     struct kv_argument wanted;
     uint32_t count;
-    uint32_t runs;     /* of such as stand together */
-    uint32_t from, to; /* the places that enclose them */
+    uint32_t runs;     /* groups of adjacent matches */
+    uint32_t from, to; /* the indexes from the first match to after the last */
     uint64_t passed;   /* the length of the search */
 };
 
-/* A search is measured by its length: the bytes of the elements that it passes, and some more for
- * each. To cut a run out of a list counts too, since the rest of its page is hashed anew. These
- * numbers are part of what a log means. */
+/* The length of a search is the bytes of the elements that it passes, plus ELEMENT_LENGTH for each.
+ * Cutting a run of matches out adds CUT_LENGTH, since the rest of its page is hashed anew. These
+ * numbers decide whether an op in the log is refused, so they never change. */
 #define ELEMENT_LENGTH UINT64_C(32)
 #define CUT_LENGTH UINT64_C(8192)
-#define LENGTH_A_WORK 4u                    /* so much is passed for one unit of kv/op/work.h */
-#define OLD_LENGTH_MAX (UINT64_C(48) << 20) /* of a change below level 5 */
+#define LENGTH_A_WORK 4u                    /* so much length is one unit of work */
+#define OLD_LENGTH_MAX (UINT64_C(48) << 20) /* for LINSERT and LREM below feature level 5 */
 
-/* To search all of a list, or to build it anew. */
+/* The length of a search through the whole list, which is also the price of rebuilding it. */
 static uint64_t length_of(const struct collection *list)
 {
     return collection_bytes(list) + collection_count(list) * ELEMENT_LENGTH;
 }
 
-/* Many runs are not cut: the list is built anew. */
+/* The work for LREM to cut out its runs of matches, or to rebuild the list if that is less. */
 static uint64_t work_to_remove(const struct kv_op *op, uint64_t runs, uint64_t length)
 {
     const uint64_t cuts = work_times(runs, CUT_LENGTH);
@@ -437,7 +437,7 @@ static uint64_t work_to_remove(const struct kv_op *op, uint64_t runs, uint64_t l
     return op->opcode != KV_OP_LREM ? 0 : 2 * (cuts < length ? cuts : length);
 }
 
-/* Stops when it has passed more than `length_max`. */
+/* Searches the list, and gives up when the length of the search exceeds `length_max`. */
 static struct matches find_matches(const struct op_context *ctx, const struct collection *list,
                                    uint64_t length_max)
 {
@@ -470,7 +470,7 @@ static struct matches find_matches(const struct op_context *ctx, const struct co
     return found;
 }
 
-/* Whether nodes below level 5 refuse the change. */
+/* Whether this LINSERT or LREM exceeds the limit that applies below feature level 5. */
 static bool is_too_long(const struct op_context *ctx, const struct collection *list,
                         const struct matches *found)
 {
@@ -480,8 +480,8 @@ static bool is_too_long(const struct op_context *ctx, const struct collection *l
            length_of(list) > OLD_LENGTH_MAX;
 }
 
-/* A search may end at the first element or at the last, so it is not refused beforehand. Returns false
- * if it has answered with an error. */
+/* Searches the list within the limit on work. The search may end early, so it is refused only when
+ * it reaches the limit. Returns false if it has replied with an error. */
 static bool search(const struct kv *kv, const struct op_context *ctx, const struct collection *list,
                    struct matches *found)
 {
@@ -497,8 +497,9 @@ static bool search(const struct kv *kv, const struct op_context *ctx, const stru
     return work_take(kv, ctx, work_to_remove(ctx->op, found->runs, length_of(list)));
 }
 
-/* Most searches end early, and those of a pipeline are to share entries. So a change is guessed to be as
- * little work as is safe if each goes to the end. Not so for nodes below level 5, which it would stall. */
+/* Estimates the work of LINSERT, LREM or LPOS, and returns how many elements it may compare. Most
+ * searches end early, and pipelined ones should share log entries. So from feature level 5 on, a
+ * write's estimate is scaled down as far as a full batch of worst cases stays below KV_WORK_MAX. */
 static uint64_t cost_search(const struct estimate *estimate)
 {
     const struct kv_op *op = estimate->op;
@@ -606,7 +607,6 @@ static void build_without(struct kv *kv, struct opened *list, const struct match
     list->elements = builder.collection;
 }
 
-/* The number says how many: 0: all; negative: from the end on. */
 static void lrem(struct kv *kv, const struct op_context *ctx)
 {
     struct opened list;
@@ -637,8 +637,7 @@ OP_DEFINE(LREM, LEVEL(4), ACL(OP_WRITES), .name = "lrem", .types = OP_TYPE_LIST,
           .arguments = { .keys = 1, .values = 1 }, .numbers = { OP_NEGATABLE }, .apply = lrem,
           .cost = lrem_cost, .event = { KV_EVENT_LIST, "lrem" });
 
-/* The call's numbers are the first match that is wanted, from the end on if it is negative, and how
- * many are, 0: all. An array starts with its length, so the matches are counted first. */
+/* An array starts with its length, so LPOS counts the matches before it replies with them. */
 static void lpos(const struct kv *kv, const struct op_context *ctx)
 {
     const uint64_t skipped = magnitude(ctx->op) - 1;
@@ -673,7 +672,7 @@ static void lpos_cost(const struct estimate *estimate)
     cost_replies(estimate, (wanted == 0 ? count : smaller(wanted, count)) * OP_REPLY_BYTES);
 }
 
-/* Whether a match is wanted, and the third argument, if there is one, is a number. */
+/* RANK is not 0, and MAXLEN, if given, has 8 bytes. */
 static bool lpos_is_valid(const struct kv_op *op)
 {
     struct kv_argument argument = { 0 };

@@ -1,4 +1,4 @@
-/* Calls that look for keys: SCAN, FIND and RANDOM.
+/* Ops that look for keys: SCAN, KEYS and RANDOMKEY.
  *
  * All keys lie on one line: ordered by slot, and in each slot along the line of kv/store/table.h, where a
  * key never moves. A cursor is a point on it: 14 bits for the slot, and the upper 38 bits of the
@@ -7,7 +7,7 @@
  * and on every node of the cluster.
  *
  * An array starts with its length. So the keys are walked twice: to count those that match, and to
- * tell them. */
+ * reply with them. */
 #include "kv/types/scan.h"
 
 #include <assert.h>
@@ -15,7 +15,7 @@
 #include "kv/base/glob.h"
 #include "kv/op/cost.h"
 
-#define STEP_SLOTS 512 /* are passed in one step */
+#define STEP_SLOTS 512 /* so many empty slots count as one step of long work */
 #define POINT_BITS 38
 _Static_assert((uint64_t)KV_SLOTS << POINT_BITS == KV_CURSOR_MAX + 1,
                "slot and point fill a cursor");
@@ -74,7 +74,7 @@ static bool step(struct key_walk *walk, table_visit *visit, void *context)
     return true;
 }
 
-/* -- SCAN and FIND ----------------------------------------------------------------------------- */
+/* -- SCAN and KEYS ----------------------------------------------------------------------------- */
 
 bool op_may_show(const struct kv_op *op, const uint8_t *key, uint32_t key_size, uint64_t *steps)
 {
@@ -94,7 +94,7 @@ bool op_may_show(const struct kv_op *op, const uint8_t *key, uint32_t key_size, 
     return false;
 }
 
-/* Keys and patterns are looked at twice. */
+/* The work of a search, which visits each key and runs each pattern twice. */
 static uint64_t work_to_search(uint64_t keys, uint64_t steps)
 {
     return keys * (WORK_LOOK / 2) + steps * WORK_BYTE;
@@ -156,7 +156,7 @@ static void tell_match(void *context, uint32_t handle)
 
 static void tell_matches(struct search *search, struct key_walk from)
 {
-    search->glob.steps = UINT64_MAX; /* they were enough the first time */
+    search->glob.steps = UINT64_MAX; /* the counting pass stayed within the limit */
     op_reply_array(search->ctx, (uint32_t)search->matched);
     while (search->told < search->matched)
         (void)step(&from, tell_match, search);
@@ -173,8 +173,8 @@ static void start(struct search *search, const struct kv *kv, const struct op_co
     search->glob = (struct glob){ pattern.bytes, pattern.size, steps };
 }
 
-/* If the pattern runs out of steps in a bucket, the scan stops before it, and the next call begins
- * there with new steps. */
+/* If the pattern runs out of steps in a bucket, the scan stops before that bucket, and the client's
+ * next SCAN begins there with a fresh limit. */
 static void scan(const struct kv *kv, const struct op_context *ctx)
 {
     int64_t wanted = ctx->op->numbers[1] < SCAN_KEYS_MAX ? ctx->op->numbers[1] : SCAN_KEYS_MAX;
@@ -209,7 +209,8 @@ static void scan(const struct kv *kv, const struct op_context *ctx)
     tell_matches(&search, from);
 }
 
-/* Computed from the current number of keys. Each key is read, and may be part of the answer. */
+/* Counts a search that visits up to `keys_max` of the database's present keys, and may reply with
+ * all of them. */
 static void searches(const struct estimate *estimate, uint64_t keys_max, uint64_t bytes_max)
 {
     uint64_t keys = smaller(estimate->kv->keys, keys_max);
@@ -220,7 +221,7 @@ static void searches(const struct estimate *estimate, uint64_t keys_max, uint64_
     cost_replies(estimate, OP_REPLY_BYTES); /* the cursor */
 }
 
-/* A scan ends after the bucket in which it has found enough. */
+/* SCAN finishes its last bucket, so it may return more keys than COUNT. */
 static void scan_cost(const struct estimate *estimate)
 {
     uint64_t keys = smaller((uint64_t)estimate->op->numbers[1], SCAN_KEYS_MAX);
@@ -229,9 +230,11 @@ static void scan_cost(const struct estimate *estimate)
 
 /* SCAN [pattern [ACL pattern…]]; cursor, COUNT -> array: the next cursor, array of keys. A key must
  * match the first pattern, and one of the others if there are any. */
-OP_DEFINE(SCAN, LEVEL(3), ACL(OP_LISTS_KEYS), .name = "scan", .flags = OP_SEARCHES_KEYSPACE, .arguments = { .optional = OP_MANY }, .numbers = { OP_NATURAL, OP_NATURAL }, .options = SCAN_NO_TYPE|SCAN_ANY_TYPE, .read = scan, .cost = scan_cost);
+OP_DEFINE(SCAN, LEVEL(3), ACL(OP_LISTS_KEYS), .name = "scan", .flags = OP_SEARCHES_KEYSPACE,
+          .arguments = { .optional = OP_MANY }, .numbers = { OP_NATURAL, OP_NATURAL },
+          .options = SCAN_NO_TYPE | SCAN_ANY_TYPE, .read = scan, .cost = scan_cost);
 
-/* The pattern gets new steps for each bucket, which has about one key. */
+/* The pattern's limit on steps is renewed for each bucket, which has about one key. */
 static void keys(const struct kv *kv, const struct op_context *ctx)
 {
     const struct key_walk from = walk_from(kv, 0);
@@ -264,13 +267,14 @@ static void keys_cost(const struct estimate *estimate)
 }
 
 /* KEYS pattern [ACL pattern…] -> array of all keys that match, as for SCAN. */
-OP_DEFINE(KEYS, LEVEL(3), ACL(OP_LISTS_KEYS), .name = "keys", .flags = OP_SEARCHES_KEYSPACE, .arguments = { .values = 1, .optional = OP_MANY }, .read = keys, .cost = keys_cost);
+OP_DEFINE(KEYS, LEVEL(3), ACL(OP_LISTS_KEYS), .name = "keys", .flags = OP_SEARCHES_KEYSPACE,
+          .arguments = { .values = 1, .optional = OP_MANY }, .read = keys, .cost = keys_cost);
 
-/* -- RANDOM ------------------------------------------------------------------------------------ */
+/* -- RANDOMKEY --------------------------------------------------------------------------------- */
 
-/* RANDOM searches a part of a slot with about this many keys, and takes one of them. */
+/* RANDOMKEY searches a part of a slot with about this many keys, and takes one of them. */
 #define CHOICE_KEYS 16
-/* If all of them are dead, it tries another part, at most this many times. */
+/* If all keys of that part have expired, RANDOMKEY tries another, at most this many times. */
 #define CHOICE_TRIES 64
 
 struct choice {
@@ -350,4 +354,6 @@ static void randomkey_cost(const struct estimate *estimate)
 }
 
 /* RANDOMKEY; a random number -> a key, or null if the database is empty. */
-OP_DEFINE(RANDOMKEY, LEVEL(3), ACL(OP_READS | OP_ON_ALL_KEYS), .name = "randomkey", .flags = OP_SEARCHES_KEYSPACE, .numbers = { OP_INTEGER }, .read = randomkey, .cost = randomkey_cost);
+OP_DEFINE(RANDOMKEY, LEVEL(3), ACL(OP_READS | OP_ON_ALL_KEYS), .name = "randomkey",
+          .flags = OP_SEARCHES_KEYSPACE, .numbers = { OP_INTEGER }, .read = randomkey,
+          .cost = randomkey_cost);

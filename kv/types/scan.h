@@ -14,7 +14,8 @@
 #define SCAN_BUCKET_KEYS_MAX 64 /* no bucket has more keys, since a secret hash distributes them */
 /* SCAN also ends when the keys that it has found have this many bytes. */
 #define SCAN_BYTES_MAX 65536
-/* Limits for patterns (kv/base/glob.h), in a scan and for one key of KEYS: about 1 ms and 16 ms. */
+/* The most steps that patterns may take (kv/base/glob.h) in one SCAN, and for one key of KEYS:
+ * about 1 ms and 16 ms. */
 #define SCAN_STEPS_MAX (UINT64_C(1) << 20)
 #define FIND_STEPS_MAX (UINT64_C(1) << 24)
 
@@ -22,10 +23,11 @@
 void op_count_search(const struct kv *kv, const struct op_context *ctx, uint64_t visited,
                      uint64_t steps);
 
-/* Whether the key matches one of the patterns after the first, if there are any. */
+/* Whether the user's ACL lets SCAN or KEYS show the key: it matches one of the op's patterns after
+ * the first, or there are none. */
 bool op_may_show(const struct kv_op *op, const uint8_t *key, uint32_t key_size, uint64_t *steps);
 
-/* Whether a search looks for values of this type. */
+/* Whether the TYPE option of a SCAN accepts values of this type. */
 static inline bool op_scans_type(const struct kv_op *op, enum kv_type type)
 {
     const uint32_t wanted = op->options & (SCAN_ANY_TYPE | SCAN_NO_TYPE);

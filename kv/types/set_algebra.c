@@ -5,7 +5,7 @@
 #include "kv/types/elements.h"
 #include "kv/types/set.h"
 
-/* A set or a sorted set that a call combines with others. */
+/* A set or a sorted set that an op combines with others. */
 struct source {
     struct collection_value value;
     double weight;
@@ -18,11 +18,11 @@ struct sources {
     enum kv_aggregate scores;
     uint32_t count;
     struct source *list;
-    uint32_t from; /* whose members are visited */
+    uint32_t from; /* the index of the set whose members are being visited */
     struct set_builder members;
 };
 
-/* Opens the sets that the call's arguments from `first` on name: `group` arguments each, the second
+/* Opens the sets that the op's arguments from `first` on name: `group` arguments each, the second
  * of which is a weight. */
 static void open_sources(const struct kv *kv, const struct op_context *ctx, uint32_t first,
                          uint32_t group, struct sources *sources)
@@ -54,7 +54,7 @@ static void close_sources(const struct sources *sources)
     memory_release(&sources->pages->memory, sources->list, sources->count * sizeof *sources->list);
 }
 
-/* Returns `set`. */
+/* Opens source `i` into `set`, and returns `set`. */
 static const struct collection *open_set(const struct sources *sources, uint32_t i,
                                          struct collection *set)
 {
@@ -63,7 +63,7 @@ static const struct collection *open_set(const struct sources *sources, uint32_t
     return set;
 }
 
-/* The set that has all members of the intersection, with the least others. */
+/* The index of the smallest set: an intersection need only visit its members. */
 static uint32_t find_smallest(const struct sources *sources)
 {
     uint32_t smallest = 0, least = UINT32_MAX;
@@ -86,8 +86,8 @@ static double weighted(const struct source *source, const struct element *member
     return score == score ? score : 0; /* 0 times infinity */
 }
 
-/* Whether what one set has belongs to an intersection or a difference: looks it up in the others.
- * Adds their scores. */
+/* Whether a member of the visited set belongs to the intersection or difference, by a look-up in
+ * each other set. For an intersection, it aggregates the scores too. */
 static bool belongs(const struct sources *sources, struct element *member)
 {
     const bool is_wanted = sources->how == KV_SETS_INTERSECT;
@@ -116,8 +116,8 @@ static void visit(void *context, const struct element *element)
         set_builder_add(&sources->members, &member);
 }
 
-/* What the members of set `i` take in the result, at most. Those of a set get a score if others have
- * one. */
+/* Adds the most that the members of source `i` can take in the result to `room`. Members of a plain
+ * set gain a score if the result is sorted. */
 static void make_room(const struct sources *sources, uint32_t i, enum kv_type type,
                       struct set_builder_limits *room)
 {
@@ -128,8 +128,8 @@ static void make_room(const struct sources *sources, uint32_t i, enum kv_type ty
     room->bytes += collection_bytes(&set) + (set.type != type ? OP_SCORE_BYTES * count : 0);
 }
 
-/* Whether the entry has the work left for the sets from `sources->from` up to `end`. If not, answers
- * with an error. Below level 5 all is allowed that can be counted. */
+/* Reserves the work for visiting the sets from `sources->from` up to `end`. If too little is left,
+ * replies with an error. Below feature level 5, only a total of 2^32 members is refused. */
 static bool may_combine(const struct kv *kv, const struct op_context *ctx,
                         const struct sources *sources, uint32_t end)
 {
@@ -171,7 +171,7 @@ static void build(struct sources *sources, uint32_t end, enum kv_type type,
     set_builder_end(&sources->members, sources->scores, result);
 }
 
-/* Of the members of one set, or of all if they are united. */
+/* A union visits the members of all sets; an intersection or difference only those of one. */
 bool sets_combine(const struct kv *kv, const struct op_context *ctx, uint32_t first,
                   struct collection *result)
 {
@@ -190,7 +190,8 @@ bool sets_combine(const struct kv *kv, const struct op_context *ctx, uint32_t fi
     return is_allowed;
 }
 
-/* With a limit it may end early, so only the members up to that are sure to be looked for. */
+/* With LIMIT the count may end early, so it is refused beforehand only if even that many members
+ * are too much work. */
 void sets_count_common(const struct kv *kv, const struct op_context *ctx)
 {
     const uint64_t most = ctx->op->numbers[0] > 0 ? (uint64_t)ctx->op->numbers[0] : UINT64_MAX;
@@ -225,10 +226,10 @@ void sets_store(struct kv *kv, const struct op_context *ctx)
 
 /* -- Costs ------------------------------------------------------------------------------------- */
 
-/* The sets that a call combines. With weights, the arguments are pairs. */
+/* The sets that an op combines. With weights, the arguments are pairs. */
 struct combined {
     uint32_t count;
-    struct measured sum, first, smallest; /* by count */
+    struct measured sum, first, smallest; /* the smallest has the fewest members */
 };
 
 static struct combined measure_sets(const struct estimate *estimate, bool stores)

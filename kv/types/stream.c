@@ -7,7 +7,7 @@
 
 /* -- Adding and removing ----------------------------------------------------------------------- */
 
-/* The next id; the highest one stays. */
+/* The id after this one, or the same if it is the highest possible. */
 static struct stream_id next_id(const struct stream_id *id)
 {
     if (id->seq < UINT64_MAX)
@@ -15,8 +15,8 @@ static struct stream_id next_id(const struct stream_id *id)
     return id->ms < UINT64_MAX ? (struct stream_id){ id->ms + 1, 0 } : *id;
 }
 
-/* The id of a new entry: what the client gave has 16 bytes, or 8 without the second number, or
- * none. If there is no such id, answers with an error. */
+/* Chooses the id of a new entry. `given` has 16 bytes for a full id, 8 for "ms-*", and none for
+ * "*". If no id above `last` fits, replies with an error. */
 static bool choose_id(const struct kv *kv, const struct op_context *ctx,
                       const struct kv_argument *given, const struct stream_id *last,
                       struct stream_id *id)
@@ -42,8 +42,8 @@ static bool choose_id(const struct kv *kv, const struct op_context *ctx,
     return false;
 }
 
-/* Removes the first entries: all but as many as the first number says, with XTRIM_MAXLEN, or those
- * before `least`, if that is an id. The second number, unless it is 0, is the most to remove. */
+/* Removes the oldest entries, by MAXLEN or by the MINID in `least`, and at most LIMIT of them.
+ * Returns how many. */
 static uint32_t trim(struct kv *kv, const struct op_context *ctx, struct stream *stream,
                      const struct kv_argument *least)
 {
@@ -70,7 +70,7 @@ static uint32_t trim(struct kv *kv, const struct op_context *ctx, struct stream 
     return removed;
 }
 
-/* Packs the arguments from the fourth on. */
+/* Packs the fields and values of an XADD into `bytes`. */
 static struct kv_argument pack_fields(const struct kv_op *op, uint8_t *bytes)
 {
     struct kv_argument argument, fields = { bytes, 0 };
@@ -84,9 +84,8 @@ static struct kv_argument pack_fields(const struct kv_op *op, uint8_t *bytes)
 
 static void xadd(struct kv *kv, const struct op_context *ctx)
 {
-    const size_t size =
-        ctx->op->arguments_size + ctx->op->count; /* enough, with STREAM_SHARED too */
-    struct kv_argument arguments[3];              /* key, id, the least id to be kept */
+    const size_t size = ctx->op->arguments_size + ctx->op->count; /* bounds the packed fields */
+    struct kv_argument arguments[3]; /* key, id, the least id to be kept */
     struct stream stream;
     struct stream_id id;
 
@@ -115,8 +114,8 @@ static void xadd(struct kv *kv, const struct op_context *ctx)
     op_scratch_release(kv, bytes, 2 * size);
 }
 
-/* An entry, the names of its fields, what the stream knows beyond its entries, and both ends of those
- * that are trimmed. */
+/* XADD may change five elements: the entry, its shared field names, the stream's head, and both
+ * ends of the trimmed range. */
 static void xadd_cost(const struct estimate *estimate)
 {
     cost_puts(estimate, 5);
@@ -199,8 +198,6 @@ OP_DEFINE(XDEL, LEVEL(4), ACL(OP_WRITES), .name = "xdel", .types = OP_TYPE_STREA
           .arguments = { .keys = 1, .repeat = 1 }, .is_valid = ids_is_valid, .apply = xdel,
           .cost = cost_remove, .event = { KV_EVENT_STREAM, "xdel" });
 
-/* Sets the last id, and, if they are given, how many entries there were and which one was the
- * highest that was deleted. */
 static void xsetid(struct kv *kv, const struct op_context *ctx)
 {
     const uint64_t added = (uint64_t)ctx->op->numbers[0];
@@ -265,7 +262,8 @@ static void xlen(const struct kv *kv, const struct op_context *ctx)
 OP_DEFINE(XLEN, LEVEL(4), ACL(OP_METADATA), .name = "xlen", .types = OP_TYPE_STREAM,
           .flags = OP_READS_FEED, .arguments = { .keys = 1 }, .read = xlen, .cost = cost_small);
 
-/* The entries from one id to another, both included; at most as many as the number says. */
+/* The ranks of the entries that XRANGE returns: between its two ids, both included, and at most
+ * COUNT. */
 static struct range ranks_between_ids(const struct op_context *ctx, const struct stream *stream)
 {
     const int64_t most = ctx->op->numbers[0];
@@ -309,8 +307,8 @@ OP_DEFINE(XRANGE, LEVEL(4), ACL(OP_READS), .name = "xrange", .types = OP_TYPE_ST
           .numbers = { OP_INTEGER }, .options = XRANGE_REV, .is_valid = ids_is_valid,
           .read = xrange, .cost = xrange_cost);
 
-/* What XREAD wants of a stream: entries after an id of 16 bytes; of 1 byte: the last one; without
- * an id: none. The number is the most that it wants, unless it is 0. */
+/* The ranks of the entries that XREAD returns from one stream, at most COUNT. `after` is an id of
+ * 16 bytes, 1 byte for "+" (the last entry), or empty for "$" (none). */
 static struct range news(const struct op_context *ctx, const struct stream *stream,
                          const struct kv_argument *after)
 {
@@ -327,7 +325,7 @@ static struct range news(const struct op_context *ctx, const struct stream *stre
     return (struct range){ from, most > 0 && most < end - from ? (uint64_t)most : end - from };
 }
 
-/* Where a client goes on that is to wait for more. */
+/* Replies with the id after which a blocked client goes on reading each stream. */
 static void tell_ids(const struct kv *kv, const struct op_context *ctx)
 {
     struct kv_argument key, after;
@@ -350,7 +348,8 @@ static void tell_ids(const struct kv *kv, const struct op_context *ctx)
     }
 }
 
-/* How many entries XREAD wants of a stream; CHANGES_MISSING: not all of them are there. */
+/* How many entries XREAD returns from one stream; CHANGES_MISSING if the change feed has dropped
+ * some of them. */
 static uint64_t count_news(const struct kv *kv, const struct op_context *ctx,
                            const struct kv_argument *key, const struct kv_argument *after)
 {

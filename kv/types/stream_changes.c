@@ -1,16 +1,16 @@
-/* Calls that read the last changes: XREAD, XLEN and XINFO STREAM of raftkv.changes. */
+/* XREAD, XLEN and XINFO STREAM of the change feed, raftkv.changes. */
 #include "kv/types/stream_changes.h"
 
 #include "kv/types/stream_group.h"
 #include "kv/types/stream_reply.h"
 
-/* An answer ends behind the change with which it has so many bytes: readers ask again anyway, and no
- * turn may take long. */
+/* A reply from the change feed ends once it has this many bytes: readers ask again anyway, and no
+ * turn of the event loop may take long. */
 #define TOLD_MAX (256u << 10)
-/* The pieces of a change, and their bytes but those of the key. */
+/* The most that one change takes in a reply, besides its key. */
 #define CHANGE_TOLD (12 * OP_REPLY_BYTES + 2 * STREAM_ID_TEXT_MAX + 64u)
 
-/* -- What is told ------------------------------------------------------------------------------ */
+/* -- Replies ----------------------------------------------------------------------------------- */
 
 static struct stream_id id_of(const struct kv_change_id *id)
 {
@@ -52,15 +52,15 @@ static void tell_change(const struct op_context *ctx, const struct change *chang
 
 /* -- XREAD ------------------------------------------------------------------------------------- */
 
-/* What XREAD wants. */
+/* The changes that one XREAD returns. */
 struct news {
     struct change_feed_cursor from;
     uint32_t count;
     uint64_t told; /* bytes */
 };
 
-/* The changes after an id of 16 bytes; of 1 byte: the last one; without an id: none. Returns false if
- * some of them are missing. */
+/* Finds the changes for XREAD. `after` is an id of 16 bytes, 1 byte for the last change, or empty
+ * for none. Returns false if the feed has dropped some of them. */
 static bool find_news(const struct kv *kv, const struct kv_argument *after, int64_t most,
                       struct news *news)
 {
@@ -139,7 +139,7 @@ uint64_t changes_told(const struct estimate *estimate, const struct kv_argument 
 {
     struct news news;
 
-    if (estimate->in_flight.grown > 0) /* by changes that are still to come */
+    if (estimate->in_flight.grown > 0) /* writes in flight will add changes */
         return TOLD_MAX + CHANGE_TOLD + KV_KEY_SIZE_MAX;
     return find_news(estimate->kv, after, estimate->op->numbers[0], &news) ? news.told : 0;
 }

@@ -3,8 +3,9 @@
 
 #include "kv/types/stream_state.h"
 
-/* How many changes XREAD wants after this id; CHANGES_MISSING: some are in the window no more. Then
- * changes_reply_missing() answers. changes_reply_news() tells an array of them. */
+/* changes_count_news() says how many changes XREAD returns after this id, and changes_reply_news()
+ * replies with them. If the feed has dropped some, the count is CHANGES_MISSING, and
+ * changes_reply_missing() sends the error. */
 #define CHANGES_MISSING UINT32_MAX
 uint32_t changes_count_news(const struct kv *kv, const struct op_context *ctx,
                             const struct kv_argument *after);
@@ -13,5 +14,5 @@ void changes_reply_news(const struct kv *kv, const struct op_context *ctx,
 void changes_reply_missing(const struct kv *kv, const struct op_context *ctx);
 struct stream_id changes_last(const struct kv *kv);
 void changes_reply_info(const struct kv *kv, const struct op_context *ctx);
-/* For costs: the size of an answer with them. */
+/* For costs: the size of XREAD's reply with the changes after this id. */
 uint64_t changes_told(const struct estimate *estimate, const struct kv_argument *after);

@@ -5,17 +5,17 @@
  *     SHARED, number of the set, values
  *
  * A set stays as long as its stream. Names are shared if that saves much; and only if the values have
- * a byte each, on average: so an answer is never much longer than the elements that it tells, which
+ * a byte each, on average: so a reply is never much longer than the elements that it contains, which
  * costs rely on (told_by() in kv/types/stream.c). */
 #include "kv/types/stream_field_names.h"
 
 #define SHARED STREAM_SHARED
 #define SETS_MAX STREAM_SETS_MAX
 #define SETS_FROM_BYTES 1024u /* of a stream */
-#define NAMES_MIN 16u         /* bytes of a set */
+#define NAMES_MIN 16u         /* fewer bytes of names are not worth sharing */
 #define NAMES_MAX 239u
 
-/* What is left to read of an entry. */
+/* An iterator over the fields of one entry. */
 struct fields {
     bool are_shared;
     struct kv_argument names, values; /* without shared names, `values` has both */
@@ -45,7 +45,7 @@ static struct fields fields_of(const struct stream *stream, struct stream_names 
     return fields;
 }
 
-/* Names that a file lacks are empty. */
+/* Gets the next field. If a damaged snapshot lacks its shared name, the name is empty. */
 static bool next_field(struct fields *fields, struct element *field)
 {
     struct element name = { .name = { (const uint8_t *)"", 0 } };
@@ -71,7 +71,7 @@ void stream_reply_entry(const struct op_context *ctx, const struct stream *strea
     struct element field;
     uint32_t count = 0;
 
-    /* A change may tell one entry many times. That is work only where somebody listens. */
+    /* A write may reply with one entry many times. Nodes without the client skip that work. */
     if (ctx->listener == NULL || !reply_fits(stream->kv->store, ctx, 1))
         return;
     const struct stream_id id = stream_id_of(entry);
@@ -119,7 +119,8 @@ static uint32_t pack_names(const struct kv_argument *packed, uint8_t names[NAMES
     return size >= NAMES_MIN && values >= count ? size : 0;
 }
 
-/* The set with these names; a new one if there is none; 0: there can be no more. */
+/* The number of the stream's set with these field names, which is created if need be; 0 if the
+ * stream is too short or has too many sets. */
 static uint8_t find_set(struct kv *kv, struct stream *stream, const struct kv_argument *names)
 {
     const struct collection *elements = &stream->opened.elements;

@@ -3,17 +3,19 @@
 
 #include "kv/types/stream_state.h"
 
-/* The names that the last entry shares with others. Begin with all 0, also after each change. */
+/* A cache of the shared field names that the previous entry used. Zero it at first, and after each
+ * change of the stream. */
 struct stream_names {
     uint64_t set;
     struct kv_argument strings;
 };
 void stream_reply_entry(const struct op_context *ctx, const struct stream *stream,
                         struct stream_names *names, const struct element *entry);
-/* For costs: the size of an answer with this entry. */
+/* For costs: the size of a reply with this entry. */
 uint64_t stream_told(const struct stream *stream, struct stream_names *names,
                      const struct element *entry);
-/* The value of a new entry with these fields: either as they are, or written to `bytes`, at most 2
- * more than they have. May add to the stream. */
+/* Returns what to store for a new entry: the packed fields as they are, or a form with shared
+ * names, which is written to `bytes` and is at most 2 bytes longer. May add a set of names to the
+ * stream. */
 struct kv_argument stream_share_names(struct kv *kv, struct stream *stream,
                                       const struct kv_argument *packed, uint8_t *bytes);

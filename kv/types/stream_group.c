@@ -36,12 +36,13 @@ static void remove_group(struct kv *kv, struct stream *stream, const struct kv_a
     stream_remove(kv, stream, &of);
 }
 
-/* What is left of a consumer's entries, and of its group's pending ones. Both are ordered by id. */
+/* An iterator over runs of a consumer's PEL entries that are adjacent in the PEL of its group. Both
+ * PELs are ordered by id. */
 struct runs {
     const struct stream *stream;
     uint64_t group;
     struct range owned;
-    uint64_t end; /* of the group's */
+    uint64_t end; /* the rank after the group's PEL */
 };
 
 static struct runs runs_of(const struct stream *stream, const struct group *group,
@@ -53,7 +54,8 @@ static struct runs runs_of(const struct stream *stream, const struct group *grou
                           all.from + all.size };
 }
 
-/* Whether the consumer's next `count` entries are those of the group from this place on. */
+/* Whether the consumer's next `count` PEL entries are exactly those of the group from rank `from`
+ * on. */
 static bool is_run(const struct runs *runs, uint64_t from, uint64_t count)
 {
     if (count > runs->owned.size || from + count > runs->end)
@@ -63,8 +65,8 @@ static bool is_run(const struct runs *runs, uint64_t from, uint64_t count)
     return stream_compare(&own, &there) == 0;
 }
 
-/* Takes the consumer's next entries that stand together among the group's, in O(log) steps, and returns
- * their places there: none if a file has lacked the first. */
+/* Takes the next run in O(log n) look-ups, and returns its ranks in the group's PEL. That range is
+ * empty if a damaged snapshot lacks the entry there. */
 static struct range take_run(struct runs *runs)
 {
     const struct stream_id first = pending_at(runs->stream, runs->owned.from);
@@ -81,7 +83,7 @@ static struct range take_run(struct runs *runs)
     return (struct range){ from, size };
 }
 
-/* What was pending at the consumer is not pending any more. Returns how many entries that were. */
+/* Deletes a consumer, and removes its entries from the group's PEL. Returns how many those were. */
 static uint64_t drop_consumer(struct kv *kv, const struct op_context *ctx, struct stream *stream,
                               const struct group *group, const struct kv_argument *name)
 {
@@ -94,9 +96,9 @@ static uint64_t drop_consumer(struct kv *kv, const struct op_context *ctx, struc
     while (runs.owned.size > 0) {
         const struct range run = take_run(&runs);
         cut(kv, stream, run);
-        runs.owned.from -= run.size; /* the run stood before both */
+        runs.owned.from -= run.size; /* both PELs have moved down */
         runs.end -= run.size;
-        work_count(kv, ctx, 2 * WORK_CHANGE); /* never refused: it is how to make room */
+        work_count(kv, ctx, 2 * WORK_CHANGE); /* never refused, since it frees memory */
     }
     remove_consumer(kv, stream, group, name, consumer.number);
     return count;
@@ -104,7 +106,7 @@ static uint64_t drop_consumer(struct kv *kv, const struct op_context *ctx, struc
 
 /* -- XGROUP ------------------------------------------------------------------------------------ */
 
-/* Sets what the group has read: up to an id, or all, and the call's second number of entries. */
+/* Sets a group's last delivered id (empty: the stream's last) and its ENTRIESREAD. */
 static void set_read(const struct op_context *ctx, const struct stream *stream,
                      const struct kv_argument *id, struct group *group)
 {
@@ -112,7 +114,8 @@ static void set_read(const struct op_context *ctx, const struct stream *stream,
     group->read_1 = (uint64_t)ctx->op->numbers[1];
 }
 
-/* Whether there is what the action needs. If not, answers with an error. */
+/* Whether the stream and the group exist, or are missing, as the subcommand needs. If not, replies
+ * with an error. */
 static bool is_possible(const struct op_context *ctx, const struct stream *stream, bool has_group)
 {
     const int64_t action = ctx->op->numbers[0];
@@ -167,7 +170,8 @@ static void xgroup(struct kv *kv, const struct op_context *ctx)
     op_end_change(kv, &stream.opened);
 }
 
-/* The work of what goes one by one: the consumers of a group, or what is pending at a consumer. */
+/* The work of XGROUP DESTROY, which removes consumers one by one, or of DELCONSUMER, which removes
+ * PEL entries. */
 static uint64_t work_to_drop(const struct estimate *estimate)
 {
     const struct op_context ctx = cost_context(estimate);
@@ -187,8 +191,8 @@ static uint64_t work_to_drop(const struct estimate *estimate)
                : 0;
 }
 
-/* Only a new group or consumer takes memory; a consumer has its name twice. A group that is set back
- * has entries to read, as if they had been brought to its key. */
+/* Only a new group or consumer takes memory; a consumer's name is stored twice. After SETID a group
+ * may have more entries to read, which counts as if they had been moved to its key. */
 static void xgroup_cost(const struct estimate *estimate)
 {
     const int64_t action = estimate->op->numbers[0];

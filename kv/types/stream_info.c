@@ -1,4 +1,4 @@
-/* Calls that tell about streams and their groups: XPENDING and XINFO. */
+/* XPENDING and XINFO: reports about streams and their consumer groups. */
 #include "kv/types/stream_changes.h"
 #include "kv/types/stream_group.h"
 #include "kv/types/stream_pel.h"
@@ -15,7 +15,8 @@ static void tell_consumer(const struct op_context *ctx, const struct stream *str
 
 /* -- XPENDING ---------------------------------------------------------------------------------- */
 
-/* How many entries are pending, the first and the last of them, and how many each consumer has. */
+/* The summary form of XPENDING: the size of the PEL, its first and last id, and how many entries
+ * each consumer has. */
 static void tell_summary(const struct op_context *ctx, const struct stream *stream,
                          const struct group *group)
 {
@@ -49,14 +50,14 @@ static void tell_summary(const struct op_context *ctx, const struct stream *stre
     }
 }
 
-/* The pending entries that a call wants: of a group or a consumer, and between two ids. */
+/* The PEL entries that XPENDING asks for: those of a group or of one consumer, between two ids. */
 struct wanted {
     enum stream_part part;
     uint64_t owner, now_ms, end;
     struct stream_id from, to;
 };
 
-/* Tells them, or only counts them. */
+/* Counts the wanted PEL entries, and replies with them if `is_sent`. */
 static uint32_t visit(const struct op_context *ctx, const struct stream *stream,
                       const struct group *group, const struct wanted *wanted, bool is_told)
 {
@@ -145,7 +146,8 @@ static void tell_name(const struct op_context *ctx, const struct kv_argument *na
     op_reply_bytes(ctx, name->bytes, name->size);
 }
 
-/* `count_1`: one more than the count; 0: unknown. */
+/* Replies with a name and a count that may be unknown. `count_1` is the count plus 1, or 0 for
+ * unknown. */
 static void tell_known(const struct op_context *ctx, const char *word, uint64_t count_1)
 {
     stream_reply_word(ctx, word);
@@ -278,7 +280,8 @@ static void tell_consumers(const struct kv *kv, const struct op_context *ctx,
 
 /* -- XINFO STREAM FULL ------------------------------------------------------------------------- */
 
-/* The first pending entries of a group, or of one of its consumers: then without a name. */
+/* Replies with the first PEL entries of a group, each with its consumer's name; or with those of
+ * the consumer `of`. */
 static void tell_all_pending(const struct op_context *ctx, const struct stream *stream,
                              const struct group *group, const struct consumer *of)
 {
@@ -388,9 +391,10 @@ static void xinfo(const struct kv *kv, const struct op_context *ctx)
 
 /* -- Costs ------------------------------------------------------------------------------------- */
 
-/* The size of an answer with a pending entry, or with a consumer, without its name. */
+/* The most that a PEL entry or a consumer takes in a reply, besides the consumer's name. */
 #define PENDING_TOLD (16 * OP_REPLY_BYTES)
-/* So many consumers may get their first entry by writes under way. */
+/* A summary allows for so many more consumers, to which writes in flight may deliver their first
+ * entry. */
 #define CONSUMERS_SOON 1024u
 
 static void xpending_cost(const struct estimate *estimate)
@@ -404,16 +408,16 @@ static void xpending_cost(const struct estimate *estimate)
     stream_open(estimate->kv, &ctx, &estimate->key, &stream);
     if (group_find(&stream, &estimate->second, &group))
         count = part_of(&stream, is_summary ? STREAM_CONSUMER : STREAM_PENDING, group.number).size;
-    if (estimate->op->numbers[1] > 0) /* it looks at all to find such as are idle */
+    if (estimate->op->numbers[1] > 0) /* IDLE may have to pass the whole PEL */
         estimate->cost->work = count * WORK_LOOK;
-    if (estimate->in_flight.longest > 0) /* writes under way may make entries pending */
+    if (estimate->in_flight.longest > 0) /* writes in flight may add to the PEL */
         count += is_summary ? CONSUMERS_SOON : stream_entries(&stream);
     if (!is_summary && count > (uint64_t)estimate->op->numbers[0])
         count = (uint64_t)estimate->op->numbers[0];
     stream_tells(estimate, count * PENDING_TOLD);
 }
 
-/* The elements that are told besides entries, pending or not: groups, consumers, or with FULL both. */
+/* The ranks of the groups or consumers that XINFO reports; with FULL, of both. */
 static struct range told_besides(const struct estimate *estimate, const struct stream *stream)
 {
     struct group group;
@@ -436,8 +440,8 @@ static struct range told_besides(const struct estimate *estimate, const struct s
     return (struct range){ 0, 0 };
 }
 
-/* With FULL, the first pending entries of each group and each consumer. Those of a group come with the
- * name of their consumer. */
+/* For XINFO STREAM FULL: the size of the reply with the first PEL entries of each group and of each
+ * consumer. */
 static uint64_t told_by_all_pending(const struct stream *stream, uint64_t most)
 {
     const struct groups groups = groups_of(stream);
@@ -468,7 +472,7 @@ static void xinfo_cost(const struct estimate *estimate)
     const uint64_t told = stream_bytes(&stream, besides) + besides.size * PENDING_TOLD;
     stream_tells(estimate,
                  PENDING_TOLD * 4 + 2 * told + (is_full ? told_by_all_pending(&stream, most) : 0));
-    for (uint32_t i = 0; i < 2 && !is_full; i++) { /* writes under way may add entries */
+    for (uint32_t i = 0; i < 2 && !is_full; i++) { /* writes in flight may add entries */
         if (count == 0)
             stream_tells(estimate, 0);
         else

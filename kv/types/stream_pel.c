@@ -67,7 +67,7 @@ bool consumers_next(struct consumers *consumers)
     return true;
 }
 
-/* -- Pending entries --------------------------------------------------------------------------- */
+/* -- The PEL ----------------------------------------------------------------------------------- */
 
 static struct stream_name name_of(enum stream_part part, uint64_t owner, const struct stream_id *id)
 {
@@ -154,8 +154,8 @@ static uint64_t entries_ever(const struct stream *stream)
     return stream->head.removed + stream_entries(stream);
 }
 
-/* Whether an entry that is not before the first one was deleted. Then counts do not tell how many
- * there are between two ids. */
+/* Whether XDEL has removed an entry after the present first one. Then the counters do not say how
+ * many entries lie between two ids. */
 static bool has_gaps(const struct stream *stream)
 {
     const struct stream_id *deleted = &stream->head.deleted;
@@ -171,7 +171,8 @@ static bool has_gap_from(const struct stream *stream, const struct stream_id *id
     return has_gaps(stream) && stream_compare(id, &stream->head.deleted) <= 0;
 }
 
-/* How many entries there ever were up to this id, and 1; 0 if it cannot be known. */
+/* One more than the number of entries that were ever added up to this id; 0 if that cannot be
+ * known. */
 static uint64_t read_up_to_1(const struct stream *stream, const struct stream_id *id)
 {
     const uint64_t ever = entries_ever(stream), count = stream_entries(stream);
@@ -230,7 +231,8 @@ bool consumer_take(struct kv *kv, const struct op_context *ctx, struct stream *s
     const struct stream_name called = stream_name(STREAM_CALLED, &consumer->number, 1, NULL);
     stream_set_text(kv, stream, &called, name);
     consumer_set(kv, stream, group, name, consumer);
-    observe_besides(kv, &stream->opened.found.place, (struct op_event){ KV_EVENT_STREAM, "xgroup-createconsumer" },
+    observe_besides(kv, &stream->opened.found.place,
+                    (struct op_event){ KV_EVENT_STREAM, "xgroup-createconsumer" },
                     kv->store->last_version + 1);
     return true;
 }

@@ -1,14 +1,15 @@
-/* The groups of a stream. A group reads for several consumers: each entry goes to one of them, and
- * is pending until that one acknowledges it. What a group is made of are elements of its stream
- * (kv/collection/stream_layout.h). */
+/* The consumer groups of a stream. A group delivers each entry to one of its consumers, and keeps
+ * it in its PEL (pending entries list) until XACK. Groups, consumers and PEL entries are stored as
+ * elements of the stream (kv/collection/stream_layout.h). */
 #pragma once
 
 #include "kv/types/stream_state.h"
 
-/* Values of elements. What may be unknown is one more than it is, and 0 if it is unknown. */
+/* The stored state of a group, a consumer and a PEL entry. A field that ends in _1 holds its value
+ * plus 1, or 0 if the value is unknown. */
 struct group {
     uint64_t number;
-    struct stream_id last; /* the last entry that it has read */
+    struct stream_id last; /* the id of the last entry that was delivered */
     uint64_t read_1;       /* how many entries it has read */
 };
 struct consumer {
@@ -16,7 +17,8 @@ struct consumer {
     uint64_t seen_ms, active_ms_1; /* when it asked for entries, and when it got some */
 };
 struct pending {
-    uint64_t consumer, since_ms, times; /* who has it, since when, and how often it was given */
+    uint64_t consumer, since_ms,
+        times; /* its consumer's number, its last delivery, how many deliveries */
 };
 
 bool group_find(const struct stream *stream, const struct kv_argument *name, struct group *group);
@@ -35,7 +37,7 @@ bool consumer_take(struct kv *kv, const struct op_context *ctx, struct stream *s
                    const struct group *group, const struct kv_argument *name,
                    struct consumer *consumer);
 
-/* Tells the consumers of a group, one after the other, in the order of their names. */
+/* An iterator over the consumers of a group, in the order of their names. */
 struct consumers {
     const struct stream *stream;
     struct range left;
@@ -45,11 +47,11 @@ struct consumers {
 struct consumers consumers_of(const struct stream *stream, const struct group *group);
 bool consumers_next(struct consumers *consumers);
 
-/* The elements of `owner`: a group in STREAM_CONSUMER and STREAM_PENDING, a consumer in
- * STREAM_OWNED. */
+/* The ranks of a group's consumers (STREAM_CONSUMER), of its PEL (STREAM_PENDING), or of a
+ * consumer's PEL (STREAM_OWNED). `owner` is the number of the group or consumer. */
 struct range part_of(const struct stream *stream, enum stream_part part, uint64_t owner);
-/* How many elements are before those of `owner` from this id on, or after it; and the id in such an
- * element, or of the one at a place. */
+/* The rank in the PEL of `owner` at which this id, or the first id after it, would be. pending_id()
+ * and pending_at() give the id of a PEL entry, by its element or its rank. */
 uint32_t pending_before(const struct stream *stream, enum stream_part part, uint64_t owner,
                         const struct stream_id *id);
 uint32_t pending_up_to(const struct stream *stream, enum stream_part part, uint64_t owner,
@@ -59,18 +61,19 @@ struct stream_id pending_at(const struct stream *stream, uint64_t place);
 
 bool pending_find(const struct stream *stream, const struct group *group,
                   const struct stream_id *id, struct pending *pending);
-/* Gives the entry to a consumer, whoever had it. */
+/* Puts an entry into the PEL of the group and of its new consumer, and takes it out of that of its
+ * old one. */
 void pending_set(struct kv *kv, struct stream *stream, const struct group *group,
                  const struct stream_id *id, const struct pending *pending);
-/* Returns whether it was pending. */
+/* Removes an entry from the PEL. Returns whether it was there. */
 bool pending_remove(struct kv *kv, struct stream *stream, const struct group *group,
                     const struct stream_id *id);
 
 /* The number of entries that the group has not read. They stay the last elements of the stream,
  * whatever is added before them. */
 uint32_t group_news(const struct stream *stream, const struct group *group);
-/* The group reads the entry that follows what it has read. */
+/* Notes that the group has delivered its next entry, which has this id. */
 void group_note_read(const struct stream *stream, struct group *group, const struct stream_id *id);
-/* How many entries the group has not read: negative if a client has said that it has read more than
- * there were. Returns false if that cannot be known. */
+/* The group's lag, as XINFO reports it: how many entries it has not read. It is negative if
+ * ENTRIESREAD was set too high. Returns false if the lag cannot be known. */
 bool group_lag(const struct stream *stream, const struct group *group, int64_t *lag);

@@ -6,7 +6,7 @@
 
 /* -- XREADGROUP -------------------------------------------------------------------------------- */
 
-/* One of the streams that a call reads. */
+/* One of the streams that an XREADGROUP reads. */
 struct reading {
     struct kv_argument key, after, group_name, consumer_name;
     struct stream stream;
@@ -15,7 +15,7 @@ struct reading {
     uint32_t news; /* entries that the group has not read */
 };
 
-/* Gets the next one, and opens it. Returns false after the last. */
+/* Opens the next stream that XREADGROUP names. Returns false after the last. */
 static bool next_reading(const struct kv *kv, const struct op_context *ctx, size_t *at,
                          struct reading *reading, bool *has_group)
 {
@@ -38,12 +38,12 @@ static uint32_t at_most(const struct op_context *ctx, uint64_t count)
     return most > 0 && (uint64_t)most < count ? (uint32_t)most : (uint32_t)count;
 }
 
-/* Without a number, a call gives as many entries as surely fit into an answer and are not too much
- * work; the next call gives more. These limits are part of what a log means. */
+/* Without COUNT, XREADGROUP delivers at most so many new entries and bytes, and the next one
+ * delivers more. These limits decide what an op in the log does, so they never change. */
 #define NEWS_MAX 1000u
 #define NEWS_BYTES_MAX (1u << 20)
 
-/* How many of the entries from a place on a call gives. */
+/* How many of the `count` new entries from rank `from` on XREADGROUP delivers. */
 static uint32_t given(const struct op_context *ctx, const struct stream *stream, uint32_t from,
                       uint32_t count)
 {
@@ -86,7 +86,7 @@ static void tell_news(struct kv *kv, const struct op_context *ctx, struct readin
     group_set(kv, stream, &reading->group_name, &reading->group);
 }
 
-/* What the consumer has got after an id and not acknowledged, once more. */
+/* Delivers the entries in the consumer's PEL after an id once more. */
 static void tell_again(struct kv *kv, const struct op_context *ctx, struct reading *reading)
 {
     const uint64_t consumer = reading->consumer.number;
@@ -116,7 +116,7 @@ static void tell_again(struct kv *kv, const struct op_context *ctx, struct readi
     }
 }
 
-/* `is_told`: the answer has promised this stream. */
+/* Reads one stream for the consumer. `is_sent`: the header of the reply has counted this stream. */
 static void read_group(struct kv *kv, const struct op_context *ctx, struct reading *reading,
                        bool is_told)
 {
@@ -137,7 +137,7 @@ static void read_group(struct kv *kv, const struct op_context *ctx, struct readi
     op_end_change(kv, &stream->opened);
 }
 
-/* How many entries the call gives from this stream, at most. */
+/* The most entries that XREADGROUP delivers from this stream. */
 static uint64_t count_given(const struct op_context *ctx, const struct reading *reading)
 {
     if (reading->after.size > 0)
@@ -146,8 +146,8 @@ static uint64_t count_given(const struct op_context *ctx, const struct reading *
                                                                 : at_most(ctx, reading->news);
 }
 
-/* A stream without news is not told. If one is there twice, the second time tells what the first has
- * left. */
+/* The reply leaves out streams without new entries. If a stream is named twice, the second read
+ * gets what the first has left. */
 static void xreadgroup(struct kv *kv, const struct op_context *ctx)
 {
     const uint32_t count = ctx->op->count / 4;
@@ -172,7 +172,7 @@ static void xreadgroup(struct kv *kv, const struct op_context *ctx)
         op_reply_plain(ctx, KV_REPLY_NULL_ARRAY);
     else
         op_reply(ctx, &(struct kv_reply){ KV_REPLY_STREAMS, .number = told });
-    if (has_all && count == 1) { /* it is still open */
+    if (has_all && count == 1) { /* the only stream is still open */
         read_group(kv, ctx, &reading, are_told[0] != 0);
     } else if (has_all) {
         at = 0;
@@ -215,21 +215,22 @@ OP_DEFINE(XACK, LEVEL(4), ACL(OP_WRITES), .name = "xack", .types = OP_TYPE_STREA
 
 /* -- XCLAIM, XAUTOCLAIM ------------------------------------------------------------------------ */
 
-/* A consumer that takes over pending entries. Their ids are kept, and told when all is changed. */
+/* The state of an XCLAIM or XAUTOCLAIM. It collects ids first, and replies when all are claimed. */
 struct claim {
     struct stream stream;
     struct group group;
     struct consumer consumer;
     uint64_t now_ms, since_ms;
-    uint64_t times_1;      /* 0: as it is, or 1 more if the entries are told */
-    struct stream_id *ids; /* of those that were claimed; from the end on, of those that had gone */
+    uint64_t times_1;      /* RETRYCOUNT + 1; 0: count a delivery, unless JUSTID */
+    struct stream_id *ids; /* claimed ones from the front, deleted ones from the back */
     uint32_t claimed, gone, room;
 };
 
-/* As in Redis, XAUTOCLAIM looks at ten times as many entries as it may tell. */
+/* As in Redis, XAUTOCLAIM looks at up to ten times as many PEL entries as its COUNT. */
 #define LOOKS 10
 
-/* XCLAIM names its entries, so its size bounds its work. */
+/* The work of XAUTOCLAIM. XCLAIM needs none counted: it names its entries, so its size bounds its
+ * work. */
 static uint64_t work_to_claim(const struct kv_op *op, const struct stream *stream,
                               const struct group *group)
 {
@@ -240,7 +241,8 @@ static uint64_t work_to_claim(const struct kv_op *op, const struct stream *strea
     return (most < pending / LOOKS ? most * LOOKS : pending) * WORK_CHANGE;
 }
 
-/* The call begins with a key, a group and a consumer. */
+/* Opens the stream, the group and the consumer in the op's first three arguments. Returns false if
+ * it has replied with an error. */
 static bool begin_claim(struct kv *kv, const struct op_context *ctx, struct claim *claim)
 {
     struct kv_argument arguments[3];
@@ -266,7 +268,8 @@ static void reserve_ids(struct kv *kv, struct claim *claim, uint32_t room)
     claim->ids = (struct stream_id *)(void *)op_scratch(kv, room * sizeof *claim->ids);
 }
 
-/* An entry that has gone is not pending any more. */
+/* Claims one entry, if it has been idle for long enough. One that was deleted from the stream
+ * leaves the PEL instead. */
 static void claim_entry(struct kv *kv, const struct op_context *ctx, struct claim *claim,
                         const struct stream_id *id)
 {
@@ -313,8 +316,6 @@ static void release_claim(struct kv *kv, struct claim *claim)
     op_scratch_release(kv, (uint8_t *)claim->ids, claim->room * sizeof *claim->ids);
 }
 
-/* The fourth argument is when the entries count as delivered, 8 bytes, and an id up to which the
- * group has read at least. */
 static void xclaim(struct kv *kv, const struct op_context *ctx)
 {
     struct kv_argument arguments[4], argument;
@@ -382,28 +383,28 @@ static void xautoclaim(struct kv *kv, const struct op_context *ctx)
 
 /* -- Costs ------------------------------------------------------------------------------------- */
 
-/* Calls that are computed before this one is carried out must know that something changes. */
+/* Marks the op as one that moves elements, so that the costs of later ops do not rely on ranks. */
 static void touches(const struct estimate *estimate)
 {
     if (estimate->cost->longest < COLLECTION_PACKED_MAX)
         estimate->cost->longest = COLLECTION_PACKED_MAX;
 }
 
-/* The same for entries that the consumer has not had. */
+/* Counts that the op delivers so many entries that are new to the consumer. */
 static void gives(const struct estimate *estimate, uint64_t entries)
 {
     estimate->cost->given += entries;
     touches(estimate);
 }
 
-/* Entries become pending that were not. */
+/* Counts the memory for so many new PEL entries. */
 static void adds_pending(const struct estimate *estimate, uint64_t entries)
 {
     estimate->cost->pending += entries * KV_PENDING_BYTES;
     estimate->cost->added += entries * KV_PENDING_BYTES;
 }
 
-/* A consumer is made when it is first named, and has its name twice. */
+/* Counts the memory for a consumer that the op creates by naming it. Its name is stored twice. */
 static void adds_consumer(const struct estimate *estimate, const struct stream *stream,
                           const struct kv_argument *group_name, const struct kv_argument *name)
 {
@@ -414,8 +415,8 @@ static void adds_consumer(const struct estimate *estimate, const struct stream *
         adds_pending(estimate, 1 + 3 * name->size / KV_PENDING_BYTES);
 }
 
-/* Of `most` out of `count` pending entries from a place on. Of one that has gone, the id is
- * told. */
+/* The size of a reply with up to `most` of the `count` PEL entries from rank `from` on. A deleted
+ * entry takes only its id. */
 static uint64_t told_by_pending(const struct stream *stream, uint64_t from, uint64_t count,
                                 uint64_t most)
 {
@@ -435,7 +436,8 @@ static uint64_t told_by_pending(const struct stream *stream, uint64_t from, uint
     return told + count * 5 * OP_REPLY_BYTES;
 }
 
-/* Writes under way may set the group back, or put another stream at the key. */
+/* The cost of reading new entries. Writes in flight may set the group back, or put another stream
+ * at the key. */
 static void cost_news(const struct estimate *estimate, const struct op_context *ctx,
                       const struct reading *reading, bool has_group)
 {
@@ -454,8 +456,9 @@ static void cost_news(const struct estimate *estimate, const struct op_context *
         adds_pending(estimate, count);
 }
 
-/* What the consumer has got after an id, and as many entries as writes under way give to any: those
- * that the group reads next stand for them, or the last ones. */
+/* The cost of reading a consumer's PEL again. Writes in flight may deliver more entries to it:
+ * their size is estimated by the entries that the group reads next, or by the last ones of the
+ * stream. */
 static void cost_again(const struct estimate *estimate, const struct op_context *ctx,
                        struct reading *reading, bool has_group)
 {
@@ -504,8 +507,8 @@ static void xreadgroup_cost(const struct estimate *estimate)
     }
 }
 
-/* XAUTOCLAIM may claim any of the entries that it looks at; and if writes under way may make others
- * pending, any after the id. */
+/* XAUTOCLAIM may claim any PEL entry that it looks at. If writes in flight may add to the PEL, it
+ * may claim any entry after its start id. */
 static void cost_claim_idle(const struct estimate *estimate, const struct stream *stream,
                             const struct kv_argument *arguments)
 {

@@ -23,21 +23,23 @@ void stream_reply_word(const struct op_context *ctx, const char *word)
     op_reply_bytes(ctx, (const uint8_t *)word, (uint32_t)strlen(word));
 }
 
-/* XSETID and XGROUP can set a count just below the highest number, and entries then take it beyond.
- * It is told as the highest that these commands accept, so that an export can be imported. */
+/* XSETID and XGROUP can set a counter just below INT64_MAX, and new entries then take it beyond.
+ * The reply is capped at what those commands accept, so that an export can be imported. */
 void stream_reply_count(const struct op_context *ctx, const char *word, uint64_t count)
 {
     stream_reply_word(ctx, word);
     op_reply_number(ctx, count < INT64_MAX ? (int64_t)count : INT64_MAX);
 }
 
-void stream_reply_named_id(const struct op_context *ctx, const char *word, const struct stream_id *id)
+void stream_reply_named_id(const struct op_context *ctx, const char *word,
+                           const struct stream_id *id)
 {
     stream_reply_word(ctx, word);
     stream_reply_id(ctx, id);
 }
 
-/* Redis also tells how large its tree is, with 100 entries a node. Nothing here looks like that. */
+/* XINFO reports the size of Redis's radix tree. raftkv has none, and makes up one with so many
+ * entries a node. */
 #define NODE_ENTRIES 100
 
 void stream_reply_summary(const struct op_context *ctx, const struct stream_summary *summary)
@@ -56,9 +58,10 @@ void stream_reply_summary(const struct op_context *ctx, const struct stream_summ
 
 /* -- Costs ------------------------------------------------------------------------------------- */
 
-/* The fields of so many bytes of entries are not counted: each string takes a byte at least. */
+/* For entries of up to so many bytes, a cost does not count the fields, but assumes one for each
+ * byte. */
 #define SURELY_SHORT (8u << 10)
-/* Room for the heads of an answer without any entry. */
+/* What the headers of a reply take, even without any entry. */
 #define HEADS_MIN (16 * OP_REPLY_BYTES)
 
 uint64_t stream_bytes(const struct stream *stream, struct range range)
@@ -69,7 +72,7 @@ uint64_t stream_bytes(const struct stream *stream, struct range range)
            collection_bytes_before(elements, (uint32_t)range.from);
 }
 
-/* The size of an answer with these entries; or less, if that is too long already. */
+/* The size of a reply with these entries. It stops counting once the reply would be refused. */
 static uint64_t told_by(const struct estimate *estimate, const struct stream *stream,
                         struct range range)
 {

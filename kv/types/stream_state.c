@@ -95,7 +95,7 @@ void stream_remove(struct kv *kv, struct stream *stream, const struct stream_nam
     (void)collection_remove(&stream->opened.elements, &gone);
 }
 
-/* No element comes before the head. */
+/* If the stream has a head, that is its first element. */
 void stream_open(const struct kv *kv, const struct op_context *ctx, const struct kv_argument *key,
                  struct stream *stream)
 {
@@ -112,7 +112,7 @@ void stream_open(const struct kv *kv, const struct op_context *ctx, const struct
         (void)stream_read(&first.value, &stream->head, sizeof stream->head);
 }
 
-/* -- Places ------------------------------------------------------------------------------------ */
+/* -- Ranks ------------------------------------------------------------------------------------- */
 
 uint32_t stream_before(const struct stream *stream, const struct stream_name *name)
 {
@@ -157,7 +157,7 @@ struct stream_id stream_id_of(const struct element *entry)
 {
     uint64_t id[2] = { 0, 0 };
 
-    (void)stream_take(&entry->name, id, 2); /* of all parts, only an entry begins with a number */
+    (void)stream_take(&entry->name, id, 2); /* leaves 0-0 if the element is no entry */
     return (struct stream_id){ id[0], id[1] };
 }
 
@@ -238,7 +238,8 @@ static bool argument_fits(enum stream_argument kind, uint32_t size)
     return false;
 }
 
-bool stream_arguments_fit(const struct kv_op *op, const enum stream_argument *kinds, size_t count, bool is_cyclic)
+bool stream_arguments_fit(const struct kv_op *op, const enum stream_argument *kinds, size_t count,
+                          bool is_cyclic)
 {
     struct kv_argument argument;
     size_t offset = 0;

@@ -1,19 +1,19 @@
-/* What calls on streams share (stream.c, stream_group.c): the stream of a key, opened to be read or
- * changed, and its elements by their names (kv/collection/stream_layout.h). */
+/* A stream as ops see it: opened to be read or changed. Its entries, groups and counters are all
+ * elements of one collection, found by their names (kv/collection/stream_layout.h). */
 #pragma once
 
 #include "kv/collection/stream_layout.h"
 #include "kv/op/cost.h"
 
-/* These structs are the values of elements, as stream_get() and stream_set() have them. */
+/* The stored values of elements, as stream_get() and stream_set() read and write them. */
 struct stream_id {
     uint64_t ms, seq;
 };
 struct stream_head {
-    struct stream_id last;    /* the last id that was given, unless its entry is still there */
-    uint64_t removed;         /* entries that have gone */
+    struct stream_id last;    /* the last id ever added; out of date if the last entry is newer */
+    uint64_t removed;         /* how many entries were trimmed or deleted */
     struct stream_id deleted; /* the highest id that was deleted; trimming does not count */
-    uint64_t named;           /* groups and consumers so far */
+    uint64_t named;           /* how many groups and consumers were ever created */
 };
 
 struct stream {
@@ -32,8 +32,8 @@ static inline struct kv_argument bytes_of(const struct stream_name *name)
     return (struct kv_argument){ name->bytes, name->size };
 }
 
-/* An empty stream if there is no key. To change it: the functions below, and then
- * op_end_change(). */
+/* Opens the stream of a key; a missing key gives an empty one. After changes by the functions
+ * below, call op_end_change(). */
 void stream_open(const struct kv *kv, const struct op_context *ctx, const struct kv_argument *key,
                  struct stream *stream);
 static inline bool stream_exists(const struct stream *stream)
@@ -41,43 +41,46 @@ static inline bool stream_exists(const struct stream *stream)
     return stream->opened.found.item.version != 0;
 }
 
-/* The name of an element, or the front of several; `rest` may be NULL. */
+/* Builds the name of an element, or a prefix of several names. `rest` may be NULL. */
 struct stream_name stream_name(enum stream_part part, const uint64_t *numbers, uint32_t count,
                                const struct kv_argument *rest);
 struct stream_name stream_name_of_id(const struct stream_id *id); /* of an entry */
 
-/* `value` is a struct of nothing but uint64_t, which stays as it is if there is no such element.
- * stream_read() reads the value of one that was found. */
+/* These read or write the value of an element as a struct that has only uint64_t fields. A read
+ * leaves `value` unchanged if the element is missing. stream_read() takes an element that was found
+ * already. */
 bool stream_read(const struct kv_argument *from, void *value, size_t size);
 bool stream_get(const struct stream *stream, const struct stream_name *name, void *value,
                 size_t size);
 void stream_set(struct kv *kv, struct stream *stream, const struct stream_name *name,
                 const void *value, size_t size);
-/* The same for elements with a text. */
+/* These read or write an element whose value is plain bytes; a missing one is empty. */
 struct kv_argument stream_text(const struct stream *stream, const struct stream_name *name);
 void stream_set_text(struct kv *kv, struct stream *stream, const struct stream_name *name,
                      const struct kv_argument *text);
-void stream_set_head(struct kv *kv, struct stream *stream); /* makes it a key even if it is empty */
+void stream_set_head(struct kv *kv,
+                     struct stream *stream); /* creates the key, even without entries */
 void stream_remove(struct kv *kv, struct stream *stream, const struct stream_name *name);
 
-/* The number of elements before this name: those from `name` on have places from there on; and up
- * to it: those after `name`. */
+/* The rank of the first element whose name is at least `name`; and of the first whose name is
+ * greater. */
 uint32_t stream_before(const struct stream *stream, const struct stream_name *name);
 uint32_t stream_up_to(const struct stream *stream, const struct stream_name *name);
-/* The same for the entries from this id on, or after it; and for the first entry. */
+/* The rank of the first entry whose id is at least `id`; of the first with a greater id; and of the
+ * very first. */
 uint32_t stream_before_id(const struct stream *stream, const struct stream_id *id);
 uint32_t stream_up_to_id(const struct stream *stream, const struct stream_id *id);
 uint32_t stream_first(const struct stream *stream);
 uint32_t stream_entries(const struct stream *stream);
 struct stream_id stream_id_of(const struct element *entry);
-/* The id of the entry at this place. */
+/* The id of the entry at this rank. */
 struct stream_id stream_id_at(const struct stream *stream, uint32_t place);
 bool stream_find_entry(const struct stream *stream, const struct stream_id *id,
                        struct element *entry);
-/* The last id that was given. */
+/* The highest id that the stream has ever had, or that XSETID has set. */
 struct stream_id stream_last(const struct stream *stream);
 
-/* Ids in calls take 16 bytes. */
+/* Reads an id from the 16 bytes of an op's argument. */
 struct stream_id stream_read_id(const struct kv_argument *argument);
 static inline int stream_compare(const struct stream_id *a, const struct stream_id *b)
 {
@@ -86,7 +89,7 @@ static inline int stream_compare(const struct stream_id *a, const struct stream_
     return (a->seq > b->seq) - (a->seq < b->seq);
 }
 
-/* Unix time. */
+/* The op's time as Unix time in ms, which new ids and PEL entries use. */
 uint64_t stream_now(const struct kv *kv, const struct op_context *ctx);
 
 /* "ms-seq", at the end of `text`. Returns the offset at which it begins. */
@@ -97,7 +100,7 @@ void stream_reply_id(const struct op_context *ctx, const struct stream_id *id);
 
 /* What an argument of an op on streams may be. */
 enum stream_argument {
-    STREAM_ANY,         /* a key, a field or a value */
+    STREAM_ANY, /* a key, a field or a value */
     STREAM_ID,
     STREAM_ID_OR_NONE,  /* may be empty */
     STREAM_NEW_ID,      /* of XADD: an id; its first 8 bytes for "ms-*"; empty for "*" */
@@ -109,5 +112,8 @@ enum stream_argument {
  * arguments, and STREAM_ARGUMENTS_EACH repeats the whole list, once for each stream. */
 #define STREAM_ARGUMENTS(op, ...) stream_arguments_fit(op, STREAM_KINDS(__VA_ARGS__), false)
 #define STREAM_ARGUMENTS_EACH(op, ...) stream_arguments_fit(op, STREAM_KINDS(__VA_ARGS__), true)
-#define STREAM_KINDS(...) (const enum stream_argument[]){ __VA_ARGS__ }, sizeof((enum stream_argument[]){ __VA_ARGS__ }) / sizeof(enum stream_argument)
-bool stream_arguments_fit(const struct kv_op *op, const enum stream_argument *kinds, size_t count, bool is_cyclic);
+#define STREAM_KINDS(...) \
+    (const enum stream_argument[]){ __VA_ARGS__ }, \
+        sizeof((enum stream_argument[]){ __VA_ARGS__ }) / sizeof(enum stream_argument)
+bool stream_arguments_fit(const struct kv_op *op, const enum stream_argument *kinds, size_t count,
+                          bool is_cyclic);

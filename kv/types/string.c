@@ -158,7 +158,7 @@ OP_DEFINE(MSET, LEVEL(3), ACL(OP_WRITES), .name = "mset", .flags = OP_DENYOOM,
 
 /* -- Writing a part ---------------------------------------------------------------------------- */
 
-/* Answers with the new length. */
+/* Writes `bytes` into the string at `offset`, and replies with its new length. */
 static void overwrite(struct kv *kv, const struct op_context *ctx, struct found *old,
                       uint64_t offset, const struct kv_argument *bytes)
 {
@@ -217,7 +217,7 @@ OP_DEFINE(SETRANGE, LEVEL(3), ACL(OP_WRITES), .name = "setrange", .types = OP_TY
 
 /* -- Reading ----------------------------------------------------------------------------------- */
 
-/* The value, if it is a string. */
+/* Replies with the key's string, or with null if it is missing or has another type. */
 static void tell_value(const struct op_context *ctx, bool is_there, const struct found *found)
 {
     if (is_there && found->item.type == KV_TYPE_STRING)
@@ -334,7 +334,7 @@ static void incrby(struct kv *kv, const struct op_context *ctx)
     op_reply_number(ctx, sum.number);
 }
 
-/* Numbers and their sums are short. A long value is not a number, and does not change. */
+/* INCRBY writes only short values: a long one is no number, and stays unchanged. */
 static void incrby_cost(const struct estimate *estimate)
 {
     estimate->cost->grown += estimate->key.size + COST_ITEM_BYTES + DECIMAL_PRINTED_MAX;

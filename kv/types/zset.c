@@ -22,7 +22,8 @@ static void tell_pair(const struct op_context *ctx, const struct element *member
 
 /* -- Adding ------------------------------------------------------------------------------------ */
 
-/* Whether the call wants this change; `old` is NULL if there is no such member. */
+/* Whether NX, XX, GT and LT let ZADD give a member this score. `old` is NULL if the member is
+ * new. */
 static bool zadd_applies(const struct op_context *ctx, const struct element *old, double score)
 {
     if (old == NULL)
@@ -110,8 +111,8 @@ OP_DEFINE(ZADD, LEVEL(4), ACL(OP_WRITES), .name = "zadd", .types = OP_TYPE_ZSET,
 
 /* -- Ranges ------------------------------------------------------------------------------------ */
 
-/* How many members are before this name; or up to it, if `is_after`. Names have an order where all
- * scores are the same, or rise with the names. */
+/* How many members sort before this name; or up to and including it, if `is_after`. As in Redis,
+ * this assumes that the members are ordered by name, which they are if all scores are equal. */
 static uint32_t rank_of_name(const struct collection *set, const struct kv_argument *name,
                              bool is_after)
 {
@@ -133,9 +134,8 @@ static uint32_t rank_of_name(const struct collection *set, const struct kv_argum
     return low;
 }
 
-/* How many members are before a bound: of a score, that and whether to leave it out; of a name, one
- * of "-", "+", "[" and "(", and the name. `is_end`: what the bound names is before it, unless it is
- * left out. */
+/* The rank at which a range starts, or after which it ends if `is_end`. The bound is a score with
+ * an "exclusive" byte, or a lexicographic bound such as "[name". */
 static uint32_t rank_of_bound(const struct op_context *ctx, const struct collection *set,
                               const struct kv_argument *argument, bool is_end)
 {
@@ -152,9 +152,7 @@ static uint32_t rank_of_bound(const struct op_context *ctx, const struct collect
     return rank_of_name(set, &name, is_end ^ (argument->bytes[0] == '('));
 }
 
-/* The places that the call's last two arguments enclose, less what its numbers leave out: how many
- * at first, and how many after so many (negative: none). Without ZRANGE_BYSCORE and ZRANGE_BYLEX, the
- * numbers are ranks. */
+/* The ranks of the members in the op's range (kv/types/zset.h), after LIMIT. */
 static struct range ranks_of_range(const struct op_context *ctx, const struct collection *set)
 {
     const bool is_down = op_has(ctx, ZRANGE_REV);
@@ -217,7 +215,7 @@ OP_DEFINE(ZCOUNT, LEVEL(4), ACL(OP_READS), .name = "zcount", .types = OP_TYPE_ZS
           .options = ZRANGE_BYSCORE | ZRANGE_BYLEX, .rivals = { ZRANGE_BYSCORE | ZRANGE_BYLEX },
           .is_valid = range_is_valid, .read = zcount, .cost = cost_small);
 
-/* Tells the members in a range: with their scores, if the call wants them. */
+/* Replies with the members at these ranks, and with their scores for WITHSCORES. */
 static void tell_members(const struct op_context *ctx, const struct collection *set,
                          struct range range)
 {
@@ -349,13 +347,12 @@ static bool copy_range(const struct kv *kv, const struct op_context *ctx, uint32
     return true;
 }
 
-/* The first key gets what the second one has in the range. */
 static void zrangestore(struct kv *kv, const struct op_context *ctx)
 {
     op_store_result(kv, ctx, copy_range);
 }
 
-/* Writes under way may move any members into the range. */
+/* Writes in flight may move any members into the range. */
 static void zrangestore_cost(const struct estimate *estimate)
 {
     const struct op_context ctx = cost_context(estimate);
@@ -419,7 +416,8 @@ static struct range ends(const struct op_context *ctx, const struct collection *
     return (struct range){ op_has(ctx, ZPOP_MAX) ? count - size : 0, size };
 }
 
-/* Tells the members in pairs of this type, and removes them. */
+/* Pops the op's COUNT of members. The reply has each with its score, under a header of `type`;
+ * KV_REPLY_OK: under none. */
 static void pop(struct kv *kv, const struct op_context *ctx, struct opened *set,
                 enum kv_reply_type type)
 {
@@ -434,7 +432,6 @@ static void pop(struct kv *kv, const struct op_context *ctx, struct opened *set,
     cut(kv, set, range);
 }
 
-/* Without a number of members there is one array of both. */
 static void zpop(struct kv *kv, const struct op_context *ctx)
 {
     const bool has_count = op_has(ctx, KV_WITH_COUNT);
