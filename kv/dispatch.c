@@ -7,30 +7,30 @@
 
 /* -- Descriptors ------------------------------------------------------------------------------- */
 
-#define FIRST_READ_PLACE (KV_OPCODE_PLACES / 2)
+#define FIRST_READ_INDEX (KV_OPCODE_INDEXES / 2)
 #define DECLARE(name, number) extern const struct kv_op_def kv_op_def_##name;
 #define LOGGED(name, number) [number] = &kv_op_def_##name,
-#define READ(name, number) [FIRST_READ_PLACE + number - KV_FIRST_READ] = &kv_op_def_##name,
+#define READ(name, number) [FIRST_READ_INDEX + number - KV_FIRST_READ] = &kv_op_def_##name,
 
 KV_LOGGED_OPCODES(DECLARE)
 KV_READ_OPCODES(DECLARE)
 
 static const struct kv_op_def unknown;
-static const struct kv_op_def *const defs[KV_OPCODE_PLACES] = { KV_LOGGED_OPCODES(LOGGED)
-                                                                    KV_READ_OPCODES(READ) };
+static const struct kv_op_def *const defs[KV_OPCODE_INDEXES] = { KV_LOGGED_OPCODES(LOGGED)
+                                                                     KV_READ_OPCODES(READ) };
 
 /* Where `defs` would have the opcode; 0 if it is out of range. */
-static inline uint32_t place_of(uint32_t opcode)
+static inline uint32_t index_of(uint32_t opcode)
 {
-    if (opcode < FIRST_READ_PLACE)
+    if (opcode < FIRST_READ_INDEX)
         return opcode;
-    return opcode - KV_FIRST_READ < FIRST_READ_PLACE ? opcode - KV_FIRST_READ + FIRST_READ_PLACE
+    return opcode - KV_FIRST_READ < FIRST_READ_INDEX ? opcode - KV_FIRST_READ + FIRST_READ_INDEX
                                                      : 0;
 }
 
 static inline const struct kv_op_def *def_of(uint32_t opcode)
 {
-    const struct kv_op_def *def = defs[place_of(opcode)];
+    const struct kv_op_def *def = defs[index_of(opcode)];
 
     return def != NULL ? def : &unknown;
 }
@@ -40,16 +40,16 @@ const struct kv_op_def *kv_op_def(uint32_t opcode)
     return def_of(opcode);
 }
 
-uint8_t kv_opcode_place(uint32_t opcode)
+uint8_t kv_opcode_index(uint32_t opcode)
 {
-    const uint32_t place = place_of(opcode);
+    const uint32_t index = index_of(opcode);
 
-    return defs[place] != NULL ? (uint8_t)place : 0;
+    return defs[index] != NULL ? (uint8_t)index : 0;
 }
 
-const char *kv_opcode_name(uint8_t place)
+const char *kv_opcode_name(uint8_t index)
 {
-    return defs[place] != NULL ? defs[place]->name : NULL;
+    return defs[index] != NULL ? defs[index]->name : NULL;
 }
 
 /* -- Checking ---------------------------------------------------------------------------------- */
@@ -218,20 +218,20 @@ bool kv_op_moves_element(const struct kv_op *op)
  * memory is not counted for the first op of an entry, so that a full store can still be flushed. */
 void kv_cost_add(struct kv_cost *sum, const struct kv_op *op, const struct kv_cost *cost)
 {
-    const bool is_first = sum->told == 0; /* every op adds to the reply */
+    const bool is_first = sum->reply_bytes == 0; /* every op adds to the reply */
 
-    if (cost->grown > 0)
-        sum->uses_reserve = cost->uses_reserve && (sum->grown == 0 || sum->uses_reserve);
-    sum->grown += cost->grown;
+    if (cost->memory_bytes > 0)
+        sum->uses_reserve = cost->uses_reserve && (sum->memory_bytes == 0 || sum->uses_reserve);
+    sum->memory_bytes += cost->memory_bytes;
     if (!is_first && kv_op_has_flag(op, OP_FLUSHES))
-        sum->grown += cost->work;
+        sum->memory_bytes += cost->work;
     sum->work += cost->work;
     sum->sources += cost->sources;
-    sum->told += cost->told;
-    sum->given += cost->given;
-    sum->added += cost->added;
-    sum->collection += cost->collection;
-    sum->pending += cost->pending;
+    sum->reply_bytes += cost->reply_bytes;
+    sum->pel_entries += cost->pel_entries;
+    sum->page_bytes += cost->page_bytes;
+    sum->moved_weight += cost->moved_weight;
+    sum->pel_bytes += cost->pel_bytes;
     sum->longest = cost->longest > sum->longest ? cost->longest : sum->longest;
     sum->element = cost->element > sum->element ? cost->element : sum->element;
     sum->takes |= cost->takes;
@@ -284,13 +284,13 @@ static bool types_fit(const struct kv *kv, struct op_context *ctx, struct found 
 /* The most bytes that the reply to a read can have, in the store as it is now. */
 static uint64_t reply_bound(const struct kv *kv, const struct op_context *ctx)
 {
-    struct kv_cost cost = { .told = UINT64_MAX };
+    struct kv_cost cost = { .reply_bytes = UINT64_MAX };
 
     if (ctx->def->quick_reply_bound != NULL)
-        cost.told = ctx->def->quick_reply_bound(kv, ctx);
-    if (cost.told >= reply_room(kv->store))
+        cost.reply_bytes = ctx->def->quick_reply_bound(kv, ctx);
+    if (cost.reply_bytes >= reply_room(kv->store))
         kv_op_cost(kv, ctx->op, &(struct kv_in_flight){ .is_exact = true }, &cost);
-    return cost.told;
+    return cost.reply_bytes;
 }
 
 /* Whether a read stays within the limits on work and on the size of its reply. If not, replies with

@@ -3,12 +3,12 @@
 
 #include "kv/op/descriptor.h"
 
-/* A dense number for each opcode, for tables: 1 to KV_OPCODE_PLACES - 1, reads in the upper half; 0 for
+/* A dense number for each opcode, for tables: 1 to KV_OPCODE_INDEXES - 1, reads in the upper half; 0 for
  * an unknown opcode. */
-#define KV_OPCODE_PLACES 192
-uint8_t kv_opcode_place(uint32_t opcode);
+#define KV_OPCODE_INDEXES 192
+uint8_t kv_opcode_index(uint32_t opcode);
 /* The name in the descriptor with that number; may be NULL. */
-const char *kv_opcode_name(uint8_t place);
+const char *kv_opcode_name(uint8_t index);
 /* Never NULL: all fields are 0 for an unknown opcode. */
 const struct kv_op_def *kv_op_def(uint32_t opcode);
 

@@ -199,11 +199,11 @@ static void exec_cost(const struct estimate *estimate)
         const struct kv_in_flight in_flight = {
             .longest = (uint32_t)larger(estimate->in_flight.longest, cost->longest),
             .takes = estimate->in_flight.takes || cost->takes,
-            .grown = estimate->in_flight.grown + cost->grown,
-            .given = estimate->in_flight.given + cost->given,
+            .memory_bytes = estimate->in_flight.memory_bytes + cost->memory_bytes,
+            .pel_entries = estimate->in_flight.pel_entries + cost->pel_entries,
             .element = (uint32_t)larger(estimate->in_flight.element, cost->element),
-            .added = estimate->in_flight.added + cost->added,
-            .collection = estimate->in_flight.collection + cost->collection,
+            .page_bytes = estimate->in_flight.page_bytes + cost->page_bytes,
+            .moved_weight = estimate->in_flight.moved_weight + cost->moved_weight,
         };
         kv_op_cost(estimate->kv, &inner, &in_flight, &one);
         kv_cost_add(cost, &inner, &one);
@@ -239,16 +239,16 @@ OP_DEFINE(WATCH, LEVEL(3), ACL(OP_METADATA), .name = "watch", .flags = OP_NOT_FR
 
 static void literal(const struct kv *kv, const struct op_context *ctx)
 {
-    struct kv_argument said;
+    struct kv_argument text;
 
     (void)kv;
-    op_arguments(ctx, &said, 1);
+    op_arguments(ctx, &text, 1);
     const struct kv_reply reply = {
         .type = op_has(ctx, LITERAL_STATUS)  ? KV_REPLY_STATUS
                 : op_has(ctx, LITERAL_ERROR) ? KV_REPLY_ERROR_TEXT
                                              : KV_REPLY_BYTES,
-        .bytes = said.bytes,
-        .size = said.size,
+        .bytes = text.bytes,
+        .size = text.size,
     };
     op_reply(ctx, &reply);
 }

@@ -10,7 +10,7 @@
 #define FLAG_IDENTITY 0x01u
 
 /* Whether the type is known, its unused fields are 0, and the value is not too long. */
-static bool is_proper(const struct kv_record *record)
+static bool is_valid(const struct kv_record *record)
 {
     if (record->value_size > (record->type == KV_RECORD_OP ? KV_OP_SIZE_MAX : KV_VALUE_SIZE_MAX))
         return false;
@@ -29,7 +29,7 @@ static bool is_proper(const struct kv_record *record)
 
 /* Whether the value of a KV_RECORD_OP is a valid op that changes something. Other records may have
  * any value. */
-static bool has_proper_value(const struct kv_record *record, const struct kv_breath *breath)
+static bool has_valid_value(const struct kv_record *record, const struct kv_breath *breath)
 {
     struct kv_op op;
     if (record->type != KV_RECORD_OP)
@@ -117,9 +117,9 @@ size_t kv_record_size(const struct kv_record *record)
 
 size_t kv_record_encode_front(const struct kv_record *record, uint8_t *bytes)
 {
-    assert(is_proper(record)); /* otherwise no node could decode it */
+    assert(is_valid(record)); /* otherwise no node could decode it */
     /* A longer op was checked by the caller, which can send signs of life meanwhile. */
-    assert(record->value_size > KV_BREATH_BYTES || has_proper_value(record, NULL));
+    assert(record->value_size > KV_BREATH_BYTES || has_valid_value(record, NULL));
 
     bytes_store(bytes, 1, record->type);
     bytes_store(bytes + 1, 1, record->has_identity ? FLAG_IDENTITY : 0);
@@ -171,7 +171,7 @@ size_t kv_record_check(const uint8_t *bytes, size_t size, struct kv_record *reco
         .ttl_ms = bytes_load(bytes + 8, 8),
         .compare = bytes_load(bytes + 16, 8),
     };
-    if (!is_proper(&found))
+    if (!is_valid(&found))
         return 0;
 
     const uint8_t *rest = bytes + KV_RECORD_HEADER_SIZE;
@@ -193,7 +193,7 @@ size_t kv_record_check(const uint8_t *bytes, size_t size, struct kv_record *reco
         return 0;
     found.value = rest;
     rest += found.value_size;
-    if (!has_proper_value(&found, breath))
+    if (!has_valid_value(&found, breath))
         return 0;
 
     *record = found;

@@ -48,7 +48,7 @@ static const char *add_rule(struct change *change, const char *rule)
     if (change->count == KV_USER_WORDS_MAX)
         return "these are more than 255 rules at once";
     change->size += kv_argument_size(strlen(text));
-    if (change->size > KV_USER_RIGHTS_MAX)
+    if (change->size > KV_USER_RULES_BYTES_MAX)
         return "these are more than 16384 bytes of rules at once";
     word_list_add(&change->words, text, strlen(text));
     change->count++;
@@ -231,7 +231,7 @@ static int refuse_line(const struct user_import *import, unsigned long line, con
 
 /* What the store makes of the rules of a line so far. */
 struct outcome {
-    uint8_t rights[KV_USER_RIGHTS_MAX + sizeof KV_DEFAULT_RIGHTS];
+    uint8_t rights[KV_USER_RULES_BYTES_MAX + sizeof KV_DEFAULT_RULES];
     uint32_t size;
 };
 
@@ -244,8 +244,8 @@ static const char *try_rule(struct change *change, struct outcome *outcome, cons
     if (why != NULL || at == change->words.size)
         return why;
     const struct resp_word added = word_list_next(buffer_front(&change->words), &at);
-    why = kv_change_rights(outcome->rights, &outcome->size,
-                           &(struct kv_argument){ added.bytes, (uint32_t)added.size });
+    why = kv_apply_acl_rule(outcome->rights, &outcome->size,
+                            &(struct kv_argument){ added.bytes, (uint32_t)added.size });
     return why == NULL ? NULL : strchr(why, ':') + 2;
 }
 

@@ -95,11 +95,11 @@ double score_join(enum kv_aggregate how, double a, double b)
     const double sum = a + b;
 
     switch (how) {
-    case KV_TAKE_LOWEST:
+    case AGGREGATE_MIN:
         return a < b ? a : b;
-    case KV_TAKE_HIGHEST:
+    case AGGREGATE_MAX:
         return a > b ? a : b;
-    case KV_TAKE_SUM:
+    case AGGREGATE_SUM:
         break;
     }
     return sum == sum ? sum : 0; /* inf + -inf is 0, as in Redis */

@@ -2,7 +2,7 @@
  *
  *     set_builder_start(&builder, pages, KV_TYPE_ZSET, &limits);
  *     set_builder_add(&builder, &element);                     for each member
- *     set_builder_end(&builder, KV_TAKE_SUM, &set);
+ *     set_builder_end(&builder, AGGREGATE_SUM, &set);
  *
  * They are copied, sorted, and put into the trees page by page. That takes a fraction of the
  * time that single inserts would; least if they come in the order of their names. */

@@ -12,4 +12,4 @@ enum kv_type {
 };
 
 /* How ZUNION and ZINTER join the scores of one member. The log contains these numbers. */
-enum kv_aggregate { KV_TAKE_SUM, KV_TAKE_LOWEST, KV_TAKE_HIGHEST };
+enum kv_aggregate { AGGREGATE_SUM, AGGREGATE_MIN, AGGREGATE_MAX };

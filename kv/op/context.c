@@ -14,7 +14,7 @@ void op_arguments(const struct op_context *ctx, struct kv_argument *arguments, u
 void op_reply(const struct op_context *ctx, const struct kv_reply *reply)
 {
     if (ctx->listener != NULL)
-        ctx->listener->tell(ctx->listener->context, reply);
+        ctx->listener->on_reply(ctx->listener->context, reply);
 }
 
 void op_reply_plain(const struct op_context *ctx, enum kv_reply_type type)
@@ -70,7 +70,9 @@ void op_reply_value(const struct op_context *ctx, const struct kv_item *item)
 
 void op_reply_error_text(const struct op_context *ctx, const char *text)
 {
-    op_reply(ctx, &(struct kv_reply){ .type = KV_REPLY_ERROR_TEXT, .bytes = (const uint8_t *)text, .size = (uint32_t)strlen(text) });
+    op_reply(ctx, &(struct kv_reply){ .type = KV_REPLY_ERROR_TEXT,
+                                      .bytes = (const uint8_t *)text,
+                                      .size = (uint32_t)strlen(text) });
 }
 
 void op_reply_score(const struct op_context *ctx, double score, enum kv_form form)

@@ -22,7 +22,7 @@ void cost_rewrites(const struct estimate *estimate, uint64_t added, uint64_t siz
     uint64_t value_max = estimate->op->value_max;
 
     size = larger(smaller(size, value_max), cost_value_size(estimate, key));
-    estimate->cost->grown += smaller(added, value_max) + key->size + COST_ITEM_BYTES;
+    estimate->cost->memory_bytes += smaller(added, value_max) + key->size + COST_ITEM_BYTES;
     estimate->cost->work = smaller(added, value_max) * WORK_BYTE;
     cost_writes_value(estimate, size);
     cost_replies(estimate, 0);
@@ -59,7 +59,7 @@ uint64_t cost_copies(const struct estimate *estimate, uint32_t count)
     const struct kv_in_flight *in_flight = &estimate->in_flight;
 
     estimate->cost->sources = count;
-    return kv_cost_of_copies(count, in_flight->collection + in_flight->added);
+    return kv_cost_of_copies(count, in_flight->moved_weight + in_flight->page_bytes);
 }
 
 void cost_small(const struct estimate *estimate)

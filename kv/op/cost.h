@@ -54,13 +54,13 @@ static inline struct op_context cost_context(const struct estimate *estimate)
 /* How many bytes the writes in flight may add to any one key. */
 static inline uint64_t cost_unknown(const struct estimate *estimate)
 {
-    return estimate->in_flight.grown + estimate->in_flight.collection;
+    return estimate->in_flight.memory_bytes + estimate->in_flight.moved_weight;
 }
 
 /* Whether a reply with `more` bytes than counted so far would be refused. If so, counting can stop. */
 static inline bool cost_is_too_long(const struct estimate *estimate, uint64_t more)
 {
-    return estimate->cost->told + more > estimate->kv->store->limits.reply_max;
+    return estimate->cost->reply_bytes + more > estimate->kv->store->limits.reply_max;
 }
 
 /* Counts that the op may write a value of `size` bytes. */
@@ -78,7 +78,7 @@ static inline void cost_adds_element(const struct estimate *estimate, uint64_t s
 /* Counts an element of the reply with `size` bytes. */
 static inline void cost_replies(const struct estimate *estimate, uint64_t size)
 {
-    estimate->cost->told += size + OP_REPLY_BYTES;
+    estimate->cost->reply_bytes += size + OP_REPLY_BYTES;
 }
 
 /* The greatest length that a key's value can have when the op is executed. */

@@ -6,25 +6,26 @@
 #include <stdint.h>
 
 /* The memory of one entry in a consumer group's PEL (pending entries list), at most. */
-#define KV_PENDING_BYTES 96u
+#define KV_PEL_ENTRY_BYTES 96u
 
 /* Ops may share a log entry if their estimated work adds up to no more than this, about 8 ms. None of
  * them is then refused because of the work of the others. */
 #define KV_BATCH_WORK (UINT64_C(1) << 23)
 
 struct kv_cost {
-    uint64_t grown; /* by how much the store may grow, if only while the op runs */
-    uint64_t work;  /* an estimate of its work (kv/op/work.h), by which ops are grouped into entries */
+    uint64_t memory_bytes; /* by how much the store may grow, if only while the op runs */
+    uint64_t
+        work; /* an estimate of its work (kv/op/work.h), by which ops are grouped into entries */
     /* The size of its reply. A reply from a long stream may be longer, if writes in flight change which
      * entries it has. If this exceeds kv_limits.reply_max, all other terms may be too low. */
-    uint64_t told;
-    uint64_t given; /* how many of a stream's present entries it may deliver to a consumer */
-    uint64_t added; /* by how much it may enlarge the pages of a collection */
-    uint64_t collection; /* the weight of the elements that it may copy or move to another key */
-    uint64_t pending; /* memory for new PEL entries and consumers; no part of the growth above */
-    uint32_t longest; /* the longest value that it may write; 0: it moves no element */
-    uint32_t element; /* the longest element that it may add to a collection */
-    uint32_t sources; /* how many keys it copies values from */
+    uint64_t reply_bytes;
+    uint64_t pel_entries;  /* how many of a stream's present entries it may deliver to a consumer */
+    uint64_t page_bytes;   /* by how much it may enlarge the pages of a collection */
+    uint64_t moved_weight; /* the weight of the elements that it may copy or move to another key */
+    uint64_t pel_bytes; /* memory for new PEL entries and consumers; no part of the growth above */
+    uint32_t longest;   /* the longest value that it may write; 0: it moves no element */
+    uint32_t element;   /* the longest element that it may add to a collection */
+    uint32_t sources;   /* how many keys it copies values from */
     /* The op helps to free memory or to lock a user out, so a full store has a reserve for what it
      * adds. PEL entries may always use that reserve. */
     bool uses_reserve;
@@ -36,10 +37,10 @@ struct kv_cost {
 struct kv_in_flight {
     uint32_t longest;
     bool takes;
-    uint64_t grown;
-    uint64_t given;
+    uint64_t memory_bytes;
+    uint64_t pel_entries;
     uint32_t element;
-    uint64_t added, collection;
+    uint64_t page_bytes, moved_weight;
     bool is_exact; /* the op will find the store as it is now, as in a script's overlay */
 };
 

@@ -27,10 +27,10 @@ void op_open_key(const struct kv *kv, const struct op_context *ctx, const struct
 
 void op_begin_change(struct kv *kv, struct opened *opened)
 {
-    const bool is_dead = opened->found.item.version == 0; /* or missing */
+    const bool is_expired = opened->found.item.version == 0; /* or missing */
 
     if (!opened->has_changed)
-        opened->old = kv_open_item(kv, &opened->found.place, is_dead);
+        opened->old = kv_open_item(kv, &opened->found.place, is_expired);
     opened->has_changed = true;
 }
 
@@ -118,14 +118,14 @@ void op_store_result(struct kv *kv, const struct op_context *ctx, op_combine *co
 }
 
 void op_reply_result(const struct kv *kv, const struct op_context *ctx, op_combine *combine,
-                     void (*tell)(const struct op_context *ctx, const struct collection *result))
+                     void (*reply)(const struct op_context *ctx, const struct collection *result))
 {
     const uint64_t pages_bytes = kv->items.pages->memory.bytes;
     struct collection result;
 
     if (!combine(kv, ctx, 0, &result))
         return;
-    tell(ctx, &result);
+    reply(ctx, &result);
     const struct collection_value value = collection_value(&result);
     collection_drop(kv->items.pages, &value);
     pages_shrink_to(kv->items.pages, pages_bytes);

@@ -40,7 +40,7 @@ typedef bool op_combine(const struct kv *kv, const struct op_context *ctx, uint3
 void op_store_result(struct kv *kv, const struct op_context *ctx, op_combine *combine);
 /* Replies with the elements of the result of `combine`, and frees it. */
 void op_reply_result(const struct kv *kv, const struct op_context *ctx, op_combine *combine,
-                     void (*tell)(const struct op_context *ctx, const struct collection *result));
+                     void (*reply)(const struct op_context *ctx, const struct collection *result));
 
 /* Gives a new key the expiry that the op asks for, as op_expires_later() does. An existing key keeps
  * its own. */

@@ -89,6 +89,6 @@ struct kv_reply {
 
 /* Receives the reply, element by element. Must not call the store. */
 struct kv_listener {
-    void (*tell)(void *context, const struct kv_reply *reply);
+    void (*on_reply)(void *context, const struct kv_reply *reply);
     void *context;
 };

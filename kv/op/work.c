@@ -1,6 +1,6 @@
 #include "kv/op/work.h"
 
-static bool is_change(const struct op_context *ctx)
+static bool is_write(const struct op_context *ctx)
 {
     return kv_opcode_is_logged(ctx->op->opcode);
 }
@@ -10,16 +10,16 @@ uint64_t work_left(const struct kv *kv, const struct op_context *ctx)
     const struct store *store = kv->store;
     uint64_t done = reply_is_counted(store) ? store->read_work : 0;
 
-    if (is_change(ctx) && !store->limits.is_level_5)
+    if (is_write(ctx) && !store->limits.is_level_5)
         return UINT64_MAX;
-    if (is_change(ctx))
+    if (is_write(ctx))
         done = store->work - store->work_before;
     return done < KV_WORK_MAX - WORK_SHORT ? KV_WORK_MAX - done : WORK_SHORT;
 }
 
 void work_count(const struct kv *kv, const struct op_context *ctx, uint64_t work)
 {
-    if (is_change(ctx))
+    if (is_write(ctx))
         kv->store->work += work;
     else if (reply_is_counted(kv->store))
         kv->store->read_work += work;
@@ -42,25 +42,25 @@ void work_refuse(const struct op_context *ctx, enum kv_bound bound)
 
 /* -- Answers ----------------------------------------------------------------------------------- */
 
-static void count_piece(void *context, const struct kv_reply *piece)
+static void count_element(void *context, const struct kv_reply *element)
 {
     struct store *store = (struct store *)context;
 
-    store->told += REPLY_ELEMENT_BYTES + (uint64_t)piece->size;
-    store->counted->tell(store->counted->context, piece);
+    store->reply_bytes += REPLY_ELEMENT_BYTES + (uint64_t)element->size;
+    store->counted->on_reply(store->counted->context, element);
 }
 
 struct kv_listener reply_count_begin(struct store *store, const struct kv_listener *listener)
 {
     assert(!reply_is_counted(store));
     store->counted = listener;
-    return (struct kv_listener){ count_piece, store };
+    return (struct kv_listener){ count_element, store };
 }
 
 void reply_count_end(struct store *store)
 {
     store->counted = NULL;
-    store->told = 0;
+    store->reply_bytes = 0;
 }
 
 bool reply_fits(const struct store *store, const struct op_context *ctx, uint64_t size)

@@ -84,7 +84,9 @@ static inline bool reply_is_counted(const struct store *store)
 /* How many bytes the reply may still have. */
 static inline uint64_t reply_room(const struct store *store)
 {
-    return store->told < store->limits.reply_max ? store->limits.reply_max - store->told : 0;
+    return store->reply_bytes < store->limits.reply_max
+               ? store->limits.reply_max - store->reply_bytes
+               : 0;
 }
 
 /* Whether the reply has room for `size` more bytes. If not, replies with an error. */

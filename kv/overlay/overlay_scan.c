@@ -57,7 +57,7 @@ struct merge {
 
 static void reply(const struct merge *merge, const struct kv_reply *element)
 {
-    merge->listener->tell(merge->listener->context, element);
+    merge->listener->on_reply(merge->listener->context, element);
 }
 
 /* Receives the store's reply to SCAN, element by element: an array, the cursor, an array, and the
@@ -222,7 +222,9 @@ static void choose_key(const struct overlay_part *overlay, const struct op_conte
 void overlay_scan(struct overlay_part *overlay, const struct kv_op *op,
                   const struct kv_listener *listener)
 {
-    const struct op_context ctx = { .op = op, .listener = listener, .clock_ms = overlay->own->store->clock_ms };
+    const struct op_context ctx = { .op = op,
+                                    .listener = listener,
+                                    .clock_ms = overlay->own->store->clock_ms };
 
     if (op->opcode == KV_OP_DBSIZE)
         count_keys(overlay, &ctx);

@@ -95,7 +95,7 @@ struct store {
     uint64_t work, work_before;        /* work of all writes; of those before this entry (work.h) */
     uint64_t read_work;                /* work of the reads in this entry's transactions */
     const struct kv_listener *counted; /* the listener whose reply is being measured; or NULL */
-    uint64_t told;                     /* the size of that reply so far */
+    uint64_t reply_bytes;              /* the size of that reply so far */
     const struct kv_observer *observer; /* gets notifications; or NULL */
     /* The op that is being applied; NULL if nobody listens to its keyspace notifications. */
     const struct op_context *observed;

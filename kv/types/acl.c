@@ -70,79 +70,79 @@ static bool stays(const struct kv_argument *word)
     return *word->bytes != '!' && !has_front(word, "reset");
 }
 
-static bool has(const uint8_t *rights, uint32_t size, const struct kv_argument *wanted)
+static bool has(const uint8_t *rules, uint32_t size, const struct kv_argument *wanted)
 {
     for (uint32_t at = 0, end; at < size; at = end) {
-        const uint8_t *space = (const uint8_t *)memchr(rights + at, ' ', size - at);
-        end = (uint32_t)(space - rights) + 1;
-        if (end - at - 1 == wanted->size && memcmp(rights + at, wanted->bytes, wanted->size) == 0)
+        const uint8_t *space = (const uint8_t *)memchr(rules + at, ' ', size - at);
+        end = (uint32_t)(space - rules) + 1;
+        if (end - at - 1 == wanted->size && memcmp(rules + at, wanted->bytes, wanted->size) == 0)
             return true;
     }
     return false;
 }
 
 /* Redis's error for a rule that would have no effect; NULL if it has one. */
-static const char *why_void(const uint8_t *rights, uint32_t size, const struct kv_argument *word)
+static const char *why_void(const uint8_t *rules, uint32_t size, const struct kv_argument *word)
 {
     const struct kv_argument all_keys = TEXT("~*"), all_channels = TEXT("&*");
     uint8_t hash[KV_USER_HASH_SIZE] = "#";
 
     if ((*word->bytes == '~' || *word->bytes == '%') && !is_word(word, "~*") &&
-        has(rights, size, &all_keys))
+        has(rules, size, &all_keys))
         return "ERR Error in ACL SETUSER: Adding a pattern after the * pattern (or the 'allkeys' "
                "flag) is not valid and does not have any effect. Try 'resetkeys' to start with an "
                "empty list of patterns";
-    if (*word->bytes == '&' && !is_word(word, "&*") && has(rights, size, &all_channels))
+    if (*word->bytes == '&' && !is_word(word, "&*") && has(rules, size, &all_channels))
         return "ERR Error in ACL SETUSER: Adding a pattern after the * pattern (or the "
                "'allchannels' flag) is not valid and does not have any effect. Try "
                "'resetchannels' to start with an empty list of channels";
     if (*word->bytes != '!')
         return NULL;
     memcpy(hash + 1, word->bytes + 1, word->size - 1);
-    return has(rights, size, &(struct kv_argument){ hash, word->size })
+    return has(rules, size, &(struct kv_argument){ hash, word->size })
                ? NULL
                : "ERR Error in ACL SETUSER: The password you are trying to remove from the user "
                  "does not exist";
 }
 
 /* Applies one rule to the `size` bytes of a user's rules, and returns their new size. */
-static uint32_t change(uint8_t *rights, uint32_t size, const struct kv_argument *word)
+static uint32_t change(uint8_t *rules, uint32_t size, const struct kv_argument *word)
 {
     uint32_t kept = 0;
 
     for (uint32_t at = 0, end; at < size; at = end) {
-        const uint8_t *space = (const uint8_t *)memchr(rights + at, ' ', size - at);
-        end = (uint32_t)(space - rights) + 1;
-        const struct kv_argument old = { rights + at, end - at - 1 };
+        const uint8_t *space = (const uint8_t *)memchr(rules + at, ' ', size - at);
+        end = (uint32_t)(space - rules) + 1;
+        const struct kv_argument old = { rules + at, end - at - 1 };
         if (replaces(word, &old))
             continue;
-        memmove(rights + kept, rights + at, end - at);
+        memmove(rules + kept, rules + at, end - at);
         kept += end - at;
     }
     if (stays(word)) {
-        memcpy(rights + kept, word->bytes, word->size);
+        memcpy(rules + kept, word->bytes, word->size);
         kept += word->size;
-        rights[kept++] = ' ';
+        rules[kept++] = ' ';
     }
     return kept;
 }
 
-const char *kv_change_rights(uint8_t *rights, uint32_t *size, const struct kv_argument *word)
+const char *kv_apply_acl_rule(uint8_t *rules, uint32_t *size, const struct kv_argument *word)
 {
     if (is_word(word, "reset")) {
         *size = TEXT(NEW_USER).size;
-        memcpy(rights, NEW_USER, *size);
+        memcpy(rules, NEW_USER, *size);
         return NULL;
     }
-    const char *refusal = why_void(rights, *size, word);
+    const char *refusal = why_void(rules, *size, word);
     if (refusal == NULL)
-        *size = change(rights, *size, word);
+        *size = change(rules, *size, word);
     return refusal;
 }
 
 /* -- Ops --------------------------------------------------------------------------------------- */
 
-static void tell_change(const struct kv *kv)
+static void notify_users(const struct kv *kv)
 {
     const struct kv_observer *observer = kv->store->observer;
 
@@ -151,11 +151,11 @@ static void tell_change(const struct kv *kv)
 }
 
 /* The rules that a user has before ACL SETUSER: the stored ones, or those of a new user. */
-static struct kv_argument rights_of(const struct found *user, const struct kv_argument *name)
+static struct kv_argument rules_of(const struct found *user, const struct kv_argument *name)
 {
     if (user->item.version > 0)
         return (struct kv_argument){ user->item.value, user->item.value_size };
-    return is_word(name, KV_DEFAULT_USER) ? TEXT(KV_DEFAULT_RIGHTS) : TEXT(NEW_USER);
+    return is_word(name, KV_DEFAULT_USER) ? TEXT(KV_DEFAULT_RULES) : TEXT(NEW_USER);
 }
 
 static void acl_setuser(struct kv *kv, const struct op_context *ctx)
@@ -168,24 +168,24 @@ static void acl_setuser(struct kv *kv, const struct op_context *ctx)
     kv->store->observed = NULL; /* users have no keyspace notifications */
     (void)kv_op_next(ctx->op, &offset, &name);
     (void)op_find(users, &name, &user);
-    const struct kv_argument before = rights_of(&user, &name);
-    const size_t room = before.size + ctx->op->arguments_size + sizeof KV_DEFAULT_RIGHTS;
-    uint8_t *rights = op_scratch(users, room);
+    const struct kv_argument before = rules_of(&user, &name);
+    const size_t room = before.size + ctx->op->arguments_size + sizeof KV_DEFAULT_RULES;
+    uint8_t *rules = op_scratch(users, room);
     uint32_t size = before.size;
     const char *refusal = NULL;
-    memcpy(rights, before.bytes, size);
+    memcpy(rules, before.bytes, size);
     while (refusal == NULL && kv_op_next(ctx->op, &offset, &word))
-        refusal = kv_change_rights(rights, &size, &word);
-    if (refusal == NULL && size > KV_USER_RIGHTS_MAX)
+        refusal = kv_apply_acl_rule(rules, &size, &word);
+    if (refusal == NULL && size > KV_USER_RULES_BYTES_MAX)
         refusal = "ERR a user has at most 16384 bytes of rules";
     if (refusal != NULL) {
         op_reply_error_text(ctx, refusal);
     } else {
-        op_write(users, &user.place, &(struct content){ .value = rights, .size = size });
+        op_write(users, &user.place, &(struct content){ .value = rules, .size = size });
         op_reply_plain(ctx, KV_REPLY_OK);
-        tell_change(kv);
+        notify_users(kv);
     }
-    op_scratch_release(users, rights, room);
+    op_scratch_release(users, rules, room);
 }
 
 /* Whether all user names and rules have an allowed size, and neither spaces nor NULs. */
@@ -201,7 +201,7 @@ static bool users_are_valid(const struct kv_op *op)
             memchr(argument.bytes, '\0', argument.size) != NULL ||
             (*argument.bytes == '!' && argument.size != KV_USER_HASH_SIZE))
             return false;
-    return op->arguments_size <= KV_USER_RIGHTS_MAX;
+    return op->arguments_size <= KV_USER_RULES_BYTES_MAX;
 }
 
 /* Whether the op is `ACL SETUSER name off` for a user that exists, which needs no memory. */
@@ -224,7 +224,7 @@ static void users_cost(const struct estimate *estimate)
     const struct kv_op *op = estimate->op;
 
     if (op->opcode == KV_OP_ACL_SETUSER && !switches_off(estimate))
-        estimate->cost->grown = op->arguments_size + (uint64_t)op->count * COST_ITEM_BYTES;
+        estimate->cost->memory_bytes = op->arguments_size + (uint64_t)op->count * COST_ITEM_BYTES;
     estimate->cost->uses_reserve = true;
     cost_replies(estimate, 0);
 }
@@ -236,11 +236,11 @@ OP_DEFINE(ACL_SETUSER, LEVEL(4), ACL(OP_WITHOUT_KEYS), .name = "acl_setuser",
 
 static void store_default(struct kv *users)
 {
-    const struct kv_argument name = TEXT(KV_DEFAULT_USER), rights = TEXT(KV_DEFAULT_RIGHTS);
+    const struct kv_argument name = TEXT(KV_DEFAULT_USER), rules = TEXT(KV_DEFAULT_RULES);
     struct found user;
 
     (void)op_find(users, &name, &user);
-    op_write(users, &user.place, &(struct content){ .value = rights.bytes, .size = rights.size });
+    op_write(users, &user.place, &(struct content){ .value = rules.bytes, .size = rules.size });
 }
 
 static void acl_deluser(struct kv *kv, const struct op_context *ctx)
@@ -262,7 +262,7 @@ static void acl_deluser(struct kv *kv, const struct op_context *ctx)
         store_default(users);
     op_reply_number(ctx, count);
     if (count > 0)
-        tell_change(kv);
+        notify_users(kv);
 }
 
 /* ACL_DELUSER username… -> how many users were deleted. */
@@ -284,7 +284,7 @@ static void on_key(void *context, const uint8_t *key, size_t key_size, const str
     const struct visitor *visitor = (const struct visitor *)context;
     const struct kv_user user = {
         .name = { key, (uint32_t)key_size },
-        .rights = { value->bytes, value->size },
+        .rules = { value->bytes, value->size },
         .version = value->version,
     };
 

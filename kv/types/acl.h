@@ -18,11 +18,11 @@
 /* The user of clients that name none. It always exists, and may do everything until it is
  * changed. */
 #define KV_DEFAULT_USER "default"
-#define KV_DEFAULT_RIGHTS "on nopass ~* &* +@all "
+#define KV_DEFAULT_RULES "on nopass ~* &* +@all "
 #define KV_USER_NAME_MAX 256u
-#define KV_USER_RIGHTS_MAX 16384u /* bytes of one user's rules */
-#define KV_USER_WORDS_MAX 256u    /* rules in one ACL SETUSER */
-#define KV_USER_HASH_SIZE 65u     /* '#' and a SHA-256 in hexadecimal */
+#define KV_USER_RULES_BYTES_MAX 16384u /* bytes of one user's rules */
+#define KV_USER_WORDS_MAX 256u         /* rules in one ACL SETUSER */
+#define KV_USER_HASH_SIZE 65u          /* '#' and a SHA-256 in hexadecimal */
 
 /* An option of ACL DELUSER from feature level 5 on: when the last user is deleted, the default user is
  * stored instead. So the store shows for ever that it has had users. */
@@ -30,10 +30,10 @@
 
 /* Applies one rule to the `*size` bytes of a user's rules, as ACL SETUSER does. `rules` has room
  * for the new rule and a space, and for KV_DEFAULT_RULES. Returns NULL, or the error. */
-const char *kv_change_rights(uint8_t *rights, uint32_t *size, const struct kv_argument *word);
+const char *kv_apply_acl_rule(uint8_t *rules, uint32_t *size, const struct kv_argument *word);
 
 struct kv_user {
-    struct kv_argument name, rights;
+    struct kv_argument name, rules;
     uint64_t version; /* differs between users, and after each change */
 };
 

@@ -253,7 +253,7 @@ static void bitfield(struct kv *kv, const struct op_context *ctx)
 static void bitfield_cost(const struct estimate *estimate)
 {
     cost_extends(estimate, fields_end(estimate->op));
-    estimate->cost->told += (uint64_t)estimate->op->count * OP_REPLY_BYTES;
+    estimate->cost->reply_bytes += (uint64_t)estimate->op->count * OP_REPLY_BYTES;
 }
 
 /* BITFIELD key field… -> array: each field's value, before a SET and after an INCRBY; null if

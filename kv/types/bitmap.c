@@ -70,12 +70,12 @@ OP_DEFINE(SETBIT, LEVEL(3), ACL(OP_UPDATES), .name = "setbit", .types = OP_TYPE_
 /* -- Several values ---------------------------------------------------------------------------- */
 
 static void combine_part(uint8_t *bits, const uint8_t *other, uint32_t size,
-                         enum kv_combination how)
+                         enum bitop_operation how)
 {
     for (uint32_t i = 0; i < size; i++) {
-        if (how == KV_COMBINE_AND)
+        if (how == BITOP_AND)
             bits[i] &= other[i];
-        else if (how == KV_COMBINE_OR)
+        else if (how == BITOP_OR)
             bits[i] |= other[i];
         else
             bits[i] ^= other[i];
@@ -83,7 +83,7 @@ static void combine_part(uint8_t *bits, const uint8_t *other, uint32_t size,
 }
 
 static void combine(const struct kv *kv, uint8_t *bits, const struct kv_item *item,
-                    enum kv_combination how)
+                    enum bitop_operation how)
 {
     for (uint32_t at = 0; at < item->value_size; at += CHUNK_HASH_BYTES) {
         const uint32_t left = item->value_size - at;
@@ -95,7 +95,7 @@ static void combine(const struct kv *kv, uint8_t *bits, const struct kv_item *it
 
 static void bitop(struct kv *kv, const struct op_context *ctx)
 {
-    const enum kv_combination how = (enum kv_combination)ctx->op->numbers[0];
+    const enum bitop_operation how = (enum bitop_operation)ctx->op->numbers[0];
     struct kv_argument to, key;
     struct found found;
     struct keys keys = { 0 };
@@ -114,13 +114,13 @@ static void bitop(struct kv *kv, const struct op_context *ctx)
     uint8_t *bits = op_scratch(kv, size);
     /* The neutral start: combining it with the first value gives that value, or its inverse for
      * NOT. */
-    memset(bits, how == KV_COMBINE_AND || how == KV_COMBINE_NOT ? 0xff : 0, size);
+    memset(bits, how == BITOP_AND || how == BITOP_NOT ? 0xff : 0, size);
     keys = sources;
     while (op_next_key(kv, ctx->op, 1, &keys, &key)) {
         (void)op_find(kv, &key, &found);
         combine(kv, bits, &found.item, how);
     }
-    if (how == KV_COMBINE_AND)
+    if (how == BITOP_AND)
         memset(bits + shortest, 0, size - shortest);
     const struct content content = { bits, (uint32_t)size, 0 };
     bool exists = op_find(kv, &to, &found);
@@ -147,17 +147,17 @@ static void bitop_cost(const struct estimate *estimate)
     }
     estimate->cost->work += longest * WORK_BYTE;
     estimate->cost->sources = 1; /* only the longest counts */
-    estimate->cost->grown += longest + to->size + COST_ITEM_BYTES;
+    estimate->cost->memory_bytes += longest + to->size + COST_ITEM_BYTES;
     cost_writes_value(estimate, longest);
     cost_replies(estimate, 0);
 }
 
 static bool bitop_is_valid(const struct kv_op *op)
 {
-    return op->numbers[0] != KV_COMBINE_NOT || op->count == 2;
+    return op->numbers[0] != BITOP_NOT || op->count == 2;
 }
 
-/* BITOP destination key…; enum kv_combination -> the length of the result. Shorter strings are
+/* BITOP destination key…; enum bitop_operation -> the length of the result. Shorter strings are
  * padded with zeros. */
 OP_DEFINE(BITOP, LEVEL(3), ACL(OP_WRITES, OP_READS), .name = "bitop", .types = OP_TYPE_STRING,
           .flags = OP_DENYOOM | OP_COPIES | OP_STORES,

@@ -6,4 +6,4 @@
 #define BITMAP_BIT 0x0400u /* BITCOUNT, BITPOS: the range counts bits, not bytes */
 #define BITPOS_END 0x0800u /* the client gave the end of the range */
 
-enum kv_combination { KV_COMBINE_AND, KV_COMBINE_OR, KV_COMBINE_XOR, KV_COMBINE_NOT };
+enum bitop_operation { BITOP_AND, BITOP_OR, BITOP_XOR, BITOP_NOT };

@@ -8,7 +8,7 @@ static void flush(struct kv *kv, uint64_t *few)
     kv_clear(kv, few);
 }
 
-static void tell_swap(const struct store *store)
+static void notify_swap(const struct store *store)
 {
     if (store->observer != NULL && store->observer->on_swap != NULL)
         store->observer->on_swap(store->observer->context);
@@ -22,7 +22,7 @@ static void flushdb(struct kv *kv, const struct op_context *ctx)
         flush(kv, &few);
     for (uint32_t i = 0; ctx->op->numbers[0] != 0 && i < KV_DATABASES; i++)
         flush(kv_database_of(kv, i), &few);
-    tell_swap(kv->store);
+    notify_swap(kv->store);
     op_reply_plain(ctx, KV_REPLY_OK);
 }
 
@@ -60,7 +60,7 @@ static void swapdb(struct kv *kv, const struct op_context *ctx)
             store->database_count = (uint32_t)ctx->op->numbers[i] + 1;
     observe_database(one, "swapdb");
     observe_database(other, "swapdb");
-    tell_swap(store);
+    notify_swap(store);
     op_reply_plain(ctx, KV_REPLY_OK);
 }
 
@@ -69,7 +69,7 @@ static void swapdb_cost(const struct estimate *estimate)
 {
     const int64_t *numbers = estimate->op->numbers;
 
-    estimate->cost->collection =
+    estimate->cost->moved_weight =
         cost_weight_of_bytes(COLLECTION_PACKED_MAX +
                              larger(kv_database(estimate->kv, (uint32_t)numbers[0])->pages_bytes,
                                     kv_database(estimate->kv, (uint32_t)numbers[1])->pages_bytes));

@@ -72,7 +72,7 @@ void elements_count(const struct kv *kv, const struct op_context *ctx)
 }
 
 void elements_reply_each(const struct kv *kv, const struct op_context *ctx,
-                         void (*tell)(const struct op_context *ctx, const struct element *found))
+                         void (*reply)(const struct op_context *ctx, const struct element *found))
 {
     struct kv_argument name;
     struct element found;
@@ -82,7 +82,7 @@ void elements_reply_each(const struct kv *kv, const struct op_context *ctx,
     op_open(kv, ctx, &opened);
     skip_key(ctx->op, &at);
     while (kv_op_next(ctx->op, &at, &name))
-        tell(ctx, collection_get(&opened.elements, &name, &found) ? &found : NULL);
+        reply(ctx, collection_get(&opened.elements, &name, &found) ? &found : NULL);
 }
 
 void element_reply_value(const struct op_context *ctx, const struct element *found)
@@ -181,9 +181,9 @@ void elements_random(const struct kv *kv, const struct op_context *ctx)
     else if (count == 0)
         op_reply_plain(ctx, KV_REPLY_NULL);
     for (int64_t i = 0; i < told; i++) {
-        uint32_t place = wanted < 0 ? elements_random_rank(count, &random)
-                                    : shuffled((uint32_t)i, count, random);
-        collection_at(&opened.elements, place, &element);
+        uint32_t rank = wanted < 0 ? elements_random_rank(count, &random)
+                                   : shuffled((uint32_t)i, count, random);
+        collection_at(&opened.elements, rank, &element);
         if (with_values)
             op_reply(ctx, &(struct kv_reply){ KV_REPLY_PAIR, .number = 2 });
         element_reply_name(ctx, &element);
@@ -217,7 +217,7 @@ static void match(void *context, const struct element *element)
     scan->bytes += (uint64_t)element->name.size + element->value.size;
 }
 
-static void tell_match(void *context, const struct element *element)
+static void reply_match(void *context, const struct element *element)
 {
     struct scan *scan = (struct scan *)context;
     uint32_t i = scan->looked_at_again++;
@@ -258,7 +258,7 @@ static uint32_t find_matches(struct scan *scan, const struct collection *collect
 void elements_scan(const struct kv *kv, const struct op_context *ctx)
 {
     const uint32_t from = (uint32_t)ctx->op->numbers[0];
-    const uint32_t pieces = op_value_type(ctx) == KV_TYPE_SET ? 1 : 2;
+    const uint32_t per_element = op_value_type(ctx) == KV_TYPE_SET ? 1 : 2;
     struct scan scan = { .ctx = ctx };
     struct kv_argument pattern = { 0 };
     struct opened opened;
@@ -276,7 +276,7 @@ void elements_scan(const struct kv *kv, const struct op_context *ctx)
     }
     op_reply_array(ctx, 2);
     op_reply_cursor(ctx, next);
-    op_reply_array(ctx, scan.matched * pieces);
+    op_reply_array(ctx, scan.matched * per_element);
     for (uint32_t cursor = from; scan.told < scan.matched;)
-        cursor = collection_scan(&opened.elements, cursor, 1, tell_match, &scan);
+        cursor = collection_scan(&opened.elements, cursor, 1, reply_match, &scan);
 }

@@ -60,7 +60,7 @@ uint64_t cost_longest_element(const struct estimate *estimate)
 uint64_t cost_bytes_of_any(const struct estimate *estimate, const struct measured *now,
                            uint64_t count)
 {
-    const bool may_be_other = estimate->in_flight.takes || estimate->in_flight.collection > 0;
+    const bool may_be_other = estimate->in_flight.takes || estimate->in_flight.moved_weight > 0;
     const uint64_t longest = may_be_other ? cost_longest_element(estimate) : now->longest;
 
     count = smaller(count, UINT32_MAX);
@@ -70,8 +70,8 @@ uint64_t cost_bytes_of_any(const struct estimate *estimate, const struct measure
 
 uint64_t cost_reply_unknown(const struct estimate *estimate)
 {
-    return estimate->in_flight.grown +
-           estimate->in_flight.collection * (COST_ELEMENT_REPLY_BYTES / OP_WEIGHT_BYTES);
+    return estimate->in_flight.memory_bytes +
+           estimate->in_flight.moved_weight * (COST_ELEMENT_REPLY_BYTES / OP_WEIGHT_BYTES);
 }
 
 uint64_t cost_reply_of_any(const struct estimate *estimate, const struct measured *now,
@@ -79,7 +79,7 @@ uint64_t cost_reply_of_any(const struct estimate *estimate, const struct measure
 {
     return smaller(cost_bytes_of_any(estimate, now, count) +
                        COST_ELEMENT_REPLY_BYTES * smaller(count, UINT32_MAX),
-                   now->told + cost_reply_unknown(estimate));
+                   now->reply_bytes + cost_reply_unknown(estimate));
 }
 
 /* The memory for changing `count` elements, whose pages are copied if a snapshot or a COPY shares
@@ -99,9 +99,10 @@ void cost_puts(const struct estimate *estimate, uint64_t changed)
 {
     const struct kv_op *op = estimate->op;
 
-    estimate->cost->grown = size_copied(estimate, changed) + op->arguments_size + COST_ITEM_BYTES +
-                            DECIMAL_PRINTED_MAX + (uint64_t)op->count * COLLECTION_ELEMENT_BYTES;
-    estimate->cost->added = COST_PAGES_FACTOR * (op->arguments_size + DECIMAL_PRINTED_MAX);
+    estimate->cost->memory_bytes = size_copied(estimate, changed) + op->arguments_size +
+                                   COST_ITEM_BYTES + DECIMAL_PRINTED_MAX +
+                                   (uint64_t)op->count * COLLECTION_ELEMENT_BYTES;
+    estimate->cost->page_bytes = COST_PAGES_FACTOR * (op->arguments_size + DECIMAL_PRINTED_MAX);
     cost_writes_value(estimate, COLLECTION_PACKED_MAX);
     cost_adds_element(estimate, smaller(op->arguments_size, 2 * (uint64_t)op->value_max) +
                                     DECIMAL_PRINTED_MAX);
@@ -127,16 +128,17 @@ void cost_builds(const struct estimate *estimate, const struct measured *members
     const uint64_t pages =
         bytes + (members->longest < STRING_IN_PAGE_MAX ? bytes / 7 : bytes * 2 / 3);
 
-    estimate->cost->grown = bytes + 32 * members->count + (is_sorted ? 2 * pages : pages) +
-                            estimate->key.size + COST_ITEM_BYTES + cost_copies(estimate, sources) +
-                            (uint64_t)estimate->op->count * OP_SOURCE_BYTES;
+    estimate->cost->memory_bytes = bytes + 32 * members->count + (is_sorted ? 2 * pages : pages) +
+                                   estimate->key.size + COST_ITEM_BYTES +
+                                   cost_copies(estimate, sources) +
+                                   (uint64_t)estimate->op->count * OP_SOURCE_BYTES;
     if (!estimate->kv->store->limits
              .is_level_5) { /* older nodes do not limit the work when the op runs */
-        const uint64_t unknown = estimate->in_flight.collection + estimate->in_flight.added;
+        const uint64_t unknown = estimate->in_flight.moved_weight + estimate->in_flight.page_bytes;
         estimate->cost->work +=
             work_times(estimate->op->count, unknown * (WORK_MEMBER / OP_WEIGHT_BYTES));
     }
-    estimate->cost->collection = bytes + OP_WEIGHT_BYTES * members->count;
+    estimate->cost->moved_weight = bytes + OP_WEIGHT_BYTES * members->count;
     cost_writes_value(estimate, COLLECTION_PACKED_MAX);
     cost_replies(estimate, 0);
 }
@@ -165,13 +167,14 @@ void cost_move_member(const struct estimate *estimate)
 void cost_all(const struct estimate *estimate)
 {
     cost_replies(estimate,
-                 cost_measure(estimate, &estimate->key).told + cost_reply_unknown(estimate));
+                 cost_measure(estimate, &estimate->key).reply_bytes + cost_reply_unknown(estimate));
 }
 
 /* The reply may exceed SCAN_BYTES_MAX by the one element that reaches it. */
 void cost_scan_elements(const struct estimate *estimate)
 {
-    const uint64_t all = cost_measure(estimate, &estimate->key).told + estimate->in_flight.grown;
+    const uint64_t all =
+        cost_measure(estimate, &estimate->key).reply_bytes + estimate->in_flight.memory_bytes;
     const uint64_t longest = cost_longest_element(estimate);
     const uint64_t told =
         smaller(all, SCAN_BYTES_MAX + longest + UINT64_C(2) * OP_REPLY_BYTES * SCAN_KEYS_MAX);

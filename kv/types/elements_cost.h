@@ -8,17 +8,19 @@
 #define COST_ELEMENT_REPLY_BYTES (3 * OP_REPLY_BYTES)
 /* If a bound on the reply that needs no look-up is at most this, it is good enough. */
 #define COST_SMALL_REPLY 1024u
-#define OP_SCORE_BYTES 9u   /* of a score in a packed element */
-#define OP_SOURCE_BYTES 32u /* the memory that SUNION and the like need for each key that they read */
+#define OP_SCORE_BYTES 9u /* of a score in a packed element */
+#define OP_SOURCE_BYTES \
+    32u /* the memory that SUNION and the like need for each key that they read */
 
 /* A collection as it is now. */
 struct measured {
     uint64_t count, bytes;
-    uint64_t told;    /* the size of a reply with all its elements */
-    uint64_t longest; /* no element is longer */
+    uint64_t reply_bytes; /* the size of a reply with all its elements */
+    uint64_t longest;     /* no element is longer */
 };
 /* Opens a key's collection. A key of another type counts as empty. */
-void cost_open(const struct estimate *estimate, const struct kv_argument *key, struct opened *opened);
+void cost_open(const struct estimate *estimate, const struct kv_argument *key,
+               struct opened *opened);
 struct measured cost_measure_opened(const struct opened *opened);
 struct measured cost_measure(const struct estimate *estimate, const struct kv_argument *key);
 
@@ -28,8 +30,10 @@ bool cost_ranks_stay(const struct estimate *estimate);
 uint64_t cost_bytes_at(const struct opened *opened, struct range range);
 uint64_t cost_reply_at(const struct opened *opened, struct range range);
 /* The same for any `count` different elements of a collection, after the writes in flight. */
-uint64_t cost_bytes_of_any(const struct estimate *estimate, const struct measured *now, uint64_t count);
-uint64_t cost_reply_of_any(const struct estimate *estimate, const struct measured *now, uint64_t count);
+uint64_t cost_bytes_of_any(const struct estimate *estimate, const struct measured *now,
+                           uint64_t count);
+uint64_t cost_reply_of_any(const struct estimate *estimate, const struct measured *now,
+                           uint64_t count);
 /* The longest element that any collection may have when the op is executed. */
 uint64_t cost_longest_element(const struct estimate *estimate);
 /* What the writes in flight may add to a reply with all elements of a key. */

@@ -71,7 +71,7 @@ static bool may_add_expiry(const struct estimate *estimate)
  * memory. */
 static void expire_cost(const struct estimate *estimate)
 {
-    estimate->cost->grown = may_add_expiry(estimate) ? EXPIRY_BYTES : 0;
+    estimate->cost->memory_bytes = may_add_expiry(estimate) ? EXPIRY_BYTES : 0;
     estimate->cost->uses_reserve = true;
     cost_writes_value(estimate, cost_value_size(estimate, &estimate->key));
     cost_replies(estimate, 0);
@@ -118,7 +118,7 @@ static void getex(struct kv *kv, const struct op_context *ctx)
 static void getex_cost(const struct estimate *estimate)
 {
     expire_cost(estimate);
-    estimate->cost->told += cost_value_size(estimate, &estimate->key);
+    estimate->cost->reply_bytes += cost_value_size(estimate, &estimate->key);
 }
 
 static void getex_notify(const struct kv *kv, const struct kv_op *op, const struct kv_argument *key,

@@ -80,14 +80,14 @@ OP_DEFINE(HINCRBYFLOAT, LEVEL(4), ACL(OP_UPDATES), .name = "hincrbyfloat", .type
           .flags = OP_DENYOOM, .arguments = { .keys = 1, .values = 2 }, .apply = hincrbyfloat,
           .cost = cost_put, .event = { KV_EVENT_HASH, "hincrbyfloat" });
 
-static void tell_length(const struct op_context *ctx, const struct element *found)
+static void reply_length(const struct op_context *ctx, const struct element *found)
 {
     op_reply_number(ctx, found != NULL ? found->value.size : 0);
 }
 
 static void hstrlen(const struct kv *kv, const struct op_context *ctx)
 {
-    elements_reply_each(kv, ctx, tell_length);
+    elements_reply_each(kv, ctx, reply_length);
 }
 
 /* HSTRLEN key field -> the length of the field's value; 0 if it is missing. */

@@ -56,7 +56,7 @@ static struct kv_item passes_key(const struct estimate *estimate)
     struct found found;
 
     (void)op_find(estimate->kv, &estimate->key, &found);
-    estimate->cost->collection = cost_weight(&found.item);
+    estimate->cost->moved_weight = cost_weight(&found.item);
     estimate->cost->work = size * WORK_BYTE;
     cost_writes_value(estimate, size);
     cost_replies(estimate, 0);
@@ -68,7 +68,8 @@ static struct kv_item passes_key(const struct estimate *estimate)
 static void rename_cost(const struct estimate *estimate)
 {
     (void)passes_key(estimate);
-    estimate->cost->grown = larger(estimate->second.size, estimate->key.size) - estimate->key.size;
+    estimate->cost->memory_bytes =
+        larger(estimate->second.size, estimate->key.size) - estimate->key.size;
     estimate->cost->uses_reserve = true;
     estimate->cost->takes = true;
 }
@@ -101,15 +102,15 @@ static void copy(struct kv *kv, const struct op_context *ctx)
     struct found old, new;
 
     op_arguments(ctx, arguments, 2);
-    bool is_possible = op_find(kv, &arguments[0], &old) &&
-                       !(op_has(ctx, COPY_NX) && op_find(to, &arguments[1], &new));
-    if (is_possible && !may_copy(kv, ctx, &old.item))
+    bool is_allowed = op_find(kv, &arguments[0], &old) &&
+                      !(op_has(ctx, COPY_NX) && op_find(to, &arguments[1], &new));
+    if (is_allowed && !may_copy(kv, ctx, &old.item))
         return;
-    if (is_possible) {
+    if (is_allowed) {
         kv->store->copied_bytes += kv_pages_size(kv, &old.item);
         copy_key(to, &old, &arguments[1]);
     }
-    op_reply_number(ctx, is_possible);
+    op_reply_number(ctx, is_allowed);
 }
 
 /* A large collection shares its pages with the copy, but counts twice (kv_stats). */
@@ -117,9 +118,10 @@ static void copy_cost(const struct estimate *estimate)
 {
     const struct kv_item item = passes_key(estimate);
 
-    estimate->cost->work += estimate->cost->collection / 2;
-    estimate->cost->grown = estimate->cost->longest + estimate->second.size + COST_ITEM_BYTES +
-                            kv_pages_size(estimate->kv, &item) + cost_copies(estimate, 1);
+    estimate->cost->work += estimate->cost->moved_weight / 2;
+    estimate->cost->memory_bytes = estimate->cost->longest + estimate->second.size +
+                                   COST_ITEM_BYTES + kv_pages_size(estimate->kv, &item) +
+                                   cost_copies(estimate, 1);
 }
 
 static bool copy_is_valid(const struct kv_op *op)
@@ -146,15 +148,15 @@ static void move(struct kv *kv, const struct op_context *ctx)
     struct found old, new;
 
     op_arguments(ctx, arguments, 2);
-    bool is_possible = op_find(kv, &arguments[0], &old) && !op_find(to, &arguments[1], &new);
-    if (is_possible && !may_copy(kv, ctx, &old.item))
+    bool is_allowed = op_find(kv, &arguments[0], &old) && !op_find(to, &arguments[1], &new);
+    if (is_allowed && !may_copy(kv, ctx, &old.item))
         return;
-    if (is_possible) {
+    if (is_allowed) {
         copy_key(to, &old, &arguments[1]);
         (void)op_find(kv, &arguments[0], &old); /* the items may have moved */
         op_remove(kv, &old.place);
     }
-    op_reply_number(ctx, is_possible);
+    op_reply_number(ctx, is_allowed);
 }
 
 static uint32_t move_database(const struct kv_op *op)

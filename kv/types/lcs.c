@@ -89,7 +89,7 @@ static bool next_match(const struct common *common, uint32_t *i, uint32_t *j, st
     return match->size > 0;
 }
 
-static void tell_sequence(const struct op_context *ctx, const struct common *common)
+static void reply_sequence(const struct op_context *ctx, const struct common *common)
 {
     uint8_t bytes[SHORTER_MAX];
     uint32_t i = common->a_size, j = common->b_size, at = common->length;
@@ -102,7 +102,7 @@ static void tell_sequence(const struct op_context *ctx, const struct common *com
     op_reply_bytes(ctx, bytes, common->length);
 }
 
-static void tell_part(const struct op_context *ctx, uint32_t from, uint32_t size)
+static void reply_part(const struct op_context *ctx, uint32_t from, uint32_t size)
 {
     op_reply_array(ctx, 2);
     op_reply_number(ctx, from);
@@ -111,10 +111,10 @@ static void tell_part(const struct op_context *ctx, uint32_t from, uint32_t size
 
 /* An array starts with its length, so the matches are walked twice: once to count them, once to
  * send them. */
-static void tell_matches(const struct op_context *ctx, const struct common *common)
+static void reply_matches(const struct op_context *ctx, const struct common *common)
 {
     const int64_t least = ctx->op->numbers[0];
-    const bool with_sizes = ctx->op->numbers[1] == KV_COMMON_MATCHES_AND_SIZES;
+    const bool with_sizes = ctx->op->numbers[1] == LCS_MATCHES_AND_SIZES;
     uint32_t i = common->a_size, j = common->b_size, count = 0;
     struct match match;
 
@@ -129,8 +129,8 @@ static void tell_matches(const struct op_context *ctx, const struct common *comm
         if (match.size < least)
             continue;
         op_reply_array(ctx, 2 + with_sizes);
-        tell_part(ctx, match.a, match.size);
-        tell_part(ctx, match.b, match.size);
+        reply_part(ctx, match.a, match.size);
+        reply_part(ctx, match.b, match.size);
         if (with_sizes)
             op_reply_number(ctx, match.size);
     }
@@ -158,12 +158,12 @@ static void lcs(const struct kv *kv, const struct op_context *ctx)
     compare(&common);
     kv_step(kv, (size_t)WORK_BYTE * common.a_size * common.b_size);
     work_count(kv, ctx, (uint64_t)WORK_BYTE * common.a_size * common.b_size);
-    if (ctx->op->numbers[1] == KV_COMMON_BYTES)
-        tell_sequence(ctx, &common);
-    else if (ctx->op->numbers[1] == KV_COMMON_SIZE)
+    if (ctx->op->numbers[1] == LCS_BYTES)
+        reply_sequence(ctx, &common);
+    else if (ctx->op->numbers[1] == LCS_SIZE)
         op_reply_number(ctx, common.length);
     else
-        tell_matches(ctx, &common);
+        reply_matches(ctx, &common);
 }
 
 /* The reply has up to SHORTER_MAX matches, with 8 elements each. */
@@ -173,7 +173,7 @@ static void lcs_cost(const struct estimate *estimate)
     cost_replies(estimate, SHORTER_MAX * 8 * OP_REPLY_BYTES);
 }
 
-/* LCS key key; MINMATCHLEN, enum kv_common -> the longest common subsequence, its length, or its
+/* LCS key key; MINMATCHLEN, enum lcs_reply -> the longest common subsequence, its length, or its
  * matches. */
 OP_DEFINE(LCS, LEVEL(3), ACL(OP_READS), .name = "lcs", .types = OP_TYPE_STRING,
           .arguments = { .keys = 2 }, .numbers = { OP_NATURAL, OP_ONE_OF_4 }, .read = lcs,

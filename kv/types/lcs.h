@@ -3,4 +3,4 @@
 
 #include "kv/op/op.h"
 
-enum kv_common { KV_COMMON_BYTES, KV_COMMON_SIZE, KV_COMMON_MATCHES, KV_COMMON_MATCHES_AND_SIZES };
+enum lcs_reply { LCS_BYTES, LCS_SIZE, LCS_MATCHES, LCS_MATCHES_AND_SIZES };

@@ -6,26 +6,26 @@
 
 /* Resolves the index in the op's first number; a negative one counts from the tail. Returns false
  * if it is out of range. */
-static bool find_place(const struct op_context *ctx, uint32_t count, uint32_t *place)
+static bool find_index(const struct op_context *ctx, uint32_t count, uint32_t *index)
 {
-    int64_t index = ctx->op->numbers[0];
+    int64_t given = ctx->op->numbers[0];
 
-    index = index < 0 ? index + count : index;
-    *place = (uint32_t)index;
-    return index >= 0 && index < count;
+    given = given < 0 ? given + count : given;
+    *index = (uint32_t)given;
+    return given >= 0 && given < count;
 }
 
-static void tell(const struct op_context *ctx, const struct kv_argument *element)
+static void reply_element(const struct op_context *ctx, const struct kv_argument *element)
 {
     op_reply_bytes(ctx, element->bytes, element->size);
 }
 
-static void insert(struct kv *kv, struct opened *list, uint32_t place,
+static void insert(struct kv *kv, struct opened *list, uint32_t index,
                    const struct kv_argument *element)
 {
     kv_note_size(kv->store, string_packed_size(element->size));
     op_begin_change(kv, list);
-    collection_insert(&list->elements, place, element);
+    collection_insert(&list->elements, index, element);
 }
 
 static void cut(struct kv *kv, struct opened *list, uint32_t from, uint32_t count)
@@ -91,7 +91,7 @@ static void pop(struct kv *kv, const struct op_context *ctx, struct opened *list
 
     collection_walk(&walk, &list->elements, from, popped, is_right);
     while (collection_next(&walk, &element))
-        tell(ctx, &element.name);
+        reply_element(ctx, &element.name);
     cut(kv, list, from, popped);
     op_end_change(kv, list);
 }
@@ -141,7 +141,7 @@ static void lmpop(struct kv *kv, const struct op_context *ctx)
         if (count == 0)
             continue;
         op_reply_array(ctx, 2);
-        tell(ctx, &key);
+        reply_element(ctx, &key);
         if (op_has(ctx, KV_WITH_COUNT))
             op_reply_array(ctx, wanted < count ? (uint32_t)wanted : count);
         pop(kv, ctx, &list, wanted);
@@ -191,7 +191,7 @@ static void lmove(struct kv *kv, const struct op_context *ctx)
     const uint32_t size = element.name.size;
     if (!work_take(kv, ctx, (uint64_t)size * WORK_BYTE))
         return;
-    tell(ctx, &element.name);
+    reply_element(ctx, &element.name);
     uint8_t *bytes = op_scratch(kv, size + 1);
     memcpy(bytes, element.name.bytes, size);
     cut(kv, &list, from, 1);
@@ -208,7 +208,7 @@ static void lmove(struct kv *kv, const struct op_context *ctx)
 }
 
 /* The size of the element of a list at this index; negative: from the end. */
-static uint64_t size_of_one(const struct estimate *estimate, int64_t place)
+static uint64_t size_of_one(const struct estimate *estimate, int64_t index)
 {
     struct opened list;
 
@@ -216,7 +216,7 @@ static uint64_t size_of_one(const struct estimate *estimate, int64_t place)
         return cost_longest_element(estimate);
     cost_open(estimate, &estimate->key, &list);
     const struct measured now = cost_measure_opened(&list);
-    const uint64_t at = (uint64_t)place + (place < 0 ? now.count : 0);
+    const uint64_t at = (uint64_t)index + (index < 0 ? now.count : 0);
     if (!cost_ranks_stay(estimate))
         return cost_bytes_of_any(estimate, &now, 1);
     return at < now.count ? cost_bytes_at(&list, (struct range){ at, 1 }) : 0;
@@ -228,8 +228,8 @@ static void lmove_cost(const struct estimate *estimate)
 
     cost_move_member(estimate);
     estimate->cost->work = size * WORK_BYTE;
-    estimate->cost->grown += size;
-    estimate->cost->added += COST_PAGES_FACTOR * size;
+    estimate->cost->memory_bytes += size;
+    estimate->cost->page_bytes += COST_PAGES_FACTOR * size;
     cost_adds_element(estimate, size);
     cost_replies(estimate, size);
 }
@@ -261,20 +261,20 @@ static void lset(struct kv *kv, const struct op_context *ctx)
 {
     struct kv_argument arguments[2]; /* key, element */
     struct opened list;
-    uint32_t place;
+    uint32_t index;
 
     op_arguments(ctx, arguments, 2);
     if (op_is_too_long(ctx, arguments[1].size))
         return;
     op_open(kv, ctx, &list);
     const uint32_t count = collection_count(&list.elements);
-    if (count == 0 || !find_place(ctx, count, &place)) {
+    if (count == 0 || !find_index(ctx, count, &index)) {
         op_reply_error(ctx, count == 0 ? KV_NO_KEY : KV_BAD_INDEX);
         return;
     }
     kv_note_size(kv->store, string_packed_size(arguments[1].size));
     op_begin_change(kv, &list);
-    collection_set(&list.elements, place, &arguments[1]);
+    collection_set(&list.elements, index, &arguments[1]);
     op_end_change(kv, &list);
     op_reply_plain(ctx, KV_REPLY_OK);
 }
@@ -307,15 +307,15 @@ static void lindex(const struct kv *kv, const struct op_context *ctx)
 {
     struct element element;
     struct opened list;
-    uint32_t place;
+    uint32_t index;
 
     op_open(kv, ctx, &list);
-    if (!find_place(ctx, collection_count(&list.elements), &place)) {
+    if (!find_index(ctx, collection_count(&list.elements), &index)) {
         op_reply_plain(ctx, KV_REPLY_NULL);
         return;
     }
-    collection_at(&list.elements, place, &element);
-    tell(ctx, &element.name);
+    collection_at(&list.elements, index, &element);
+    reply_element(ctx, &element.name);
 }
 
 static void lindex_cost(const struct estimate *estimate)
@@ -339,7 +339,7 @@ static void lrange(const struct kv *kv, const struct op_context *ctx)
     op_reply_array(ctx, (uint32_t)range.size);
     collection_walk(&walk, &list.elements, (uint32_t)range.from, (uint32_t)range.size, false);
     while (collection_next(&walk, &element))
-        tell(ctx, &element.name);
+        reply_element(ctx, &element.name);
 }
 
 static void lrange_cost(const struct estimate *estimate)
@@ -348,7 +348,7 @@ static void lrange_cost(const struct estimate *estimate)
 
     cost_open(estimate, &estimate->key, &list);
     const struct measured now = cost_measure_opened(&list);
-    const uint64_t count = now.count + estimate->in_flight.grown / COLLECTION_ELEMENT_BYTES;
+    const uint64_t count = now.count + estimate->in_flight.memory_bytes / COLLECTION_ELEMENT_BYTES;
     if (cost_ranks_stay(estimate))
         cost_replies(estimate,
                      cost_reply_at(&list, op_index_range(estimate->op, (uint32_t)now.count)));
@@ -365,17 +365,17 @@ OP_DEFINE(LRANGE, LEVEL(4), ACL(OP_READS), .name = "lrange", .types = OP_TYPE_LI
 
 /* -- By value ---------------------------------------------------------------------------------- */
 
-/* Goes on to the next element that is equal to `wanted`, and returns its index; NO_PLACE: there is
+/* Goes on to the next element that is equal to `wanted`, and returns its index; NO_INDEX: there is
  * none. */
-#define NO_PLACE UINT32_MAX
+#define NO_INDEX UINT32_MAX
 static uint32_t find_next(struct walk *walk, const struct kv_argument *wanted)
 {
     struct element element;
 
-    for (uint32_t place = walk->rank; collection_next(walk, &element); place = walk->rank)
+    for (uint32_t index = walk->rank; collection_next(walk, &element); index = walk->rank)
         if (op_is_same(&element.name, wanted))
-            return place;
-    return NO_PLACE;
+            return index;
+    return NO_INDEX;
 }
 
 /* How many elements a search may compare: the MAXLEN of LPOS, or all. */
@@ -456,15 +456,15 @@ static struct matches find_matches(const struct op_context *ctx, const struct co
     for (uint32_t i = 0;
          found.count < most && found.passed <= length_max && collection_next(&walk, &element);
          i++) {
-        const uint32_t place = is_backwards ? count - 1 - i : i;
+        const uint32_t index = is_backwards ? count - 1 - i : i;
         const bool is_equal = op_is_same(&element.name, &found.wanted);
         found.passed += ELEMENT_LENGTH + element.name.size;
         found.runs += is_equal && !is_in_run;
         is_in_run = is_equal;
         if (!is_equal)
             continue;
-        found.from = found.count == 0 || is_backwards ? place : found.from;
-        found.to = found.count == 0 || !is_backwards ? place + 1 : found.to;
+        found.from = found.count == 0 || is_backwards ? index : found.from;
+        found.to = found.count == 0 || !is_backwards ? index + 1 : found.to;
         found.count++;
     }
     return found;
@@ -506,10 +506,10 @@ static uint64_t cost_search(const struct estimate *estimate)
     struct opened list;
 
     cost_open(estimate, &estimate->key, &list);
-    const uint64_t all = collection_count(&list.elements) + estimate->in_flight.grown;
+    const uint64_t all = collection_count(&list.elements) + estimate->in_flight.memory_bytes;
     const uint64_t count = search_max(op) < all ? search_max(op) : all;
     const uint64_t some = work_times(count, collection_longest(&list.elements) + ELEMENT_LENGTH);
-    uint64_t length = length_of(&list.elements) + estimate->in_flight.collection;
+    uint64_t length = length_of(&list.elements) + estimate->in_flight.moved_weight;
 
     if (op->opcode == KV_OP_LPOS && some < length)
         length = some;
@@ -658,9 +658,9 @@ static void lpos(const struct kv *kv, const struct op_context *ctx)
     collection_walk(&walk, &list.elements, found.from, found.to - found.from,
                     ctx->op->numbers[0] < 0);
     for (uint32_t i = 0; told > 0 && i < found.count; i++) {
-        const uint32_t place = find_next(&walk, &found.wanted);
+        const uint32_t index = find_next(&walk, &found.wanted);
         if (i >= skipped)
-            op_reply_number(ctx, place);
+            op_reply_number(ctx, index);
     }
 }
 

@@ -143,7 +143,7 @@ static void count_match(void *context, uint32_t handle)
     search->bytes += item.key_size;
 }
 
-static void tell_match(void *context, uint32_t handle)
+static void reply_match(void *context, uint32_t handle)
 {
     struct search *search = (struct search *)context;
     const struct kv_item item = kv_item_at(search->kv, handle);
@@ -154,12 +154,12 @@ static void tell_match(void *context, uint32_t handle)
     search->told++;
 }
 
-static void tell_matches(struct search *search, struct key_walk from)
+static void reply_matches(struct search *search, struct key_walk from)
 {
     search->glob.steps = UINT64_MAX; /* the counting pass stayed within the limit */
     op_reply_array(search->ctx, (uint32_t)search->matched);
     while (search->told < search->matched)
-        (void)step(&from, tell_match, search);
+        (void)step(&from, reply_match, search);
 }
 
 static void start(struct search *search, const struct kv *kv, const struct op_context *ctx,
@@ -206,7 +206,7 @@ static void scan(const struct kv *kv, const struct op_context *ctx)
     }
     op_reply_array(ctx, 2);
     op_reply_cursor(ctx, cursor_of(&to));
-    tell_matches(&search, from);
+    reply_matches(&search, from);
 }
 
 /* Counts a search that visits up to `keys_max` of the database's present keys, and may reply with
@@ -217,7 +217,7 @@ static void searches(const struct estimate *estimate, uint64_t keys_max, uint64_
     uint64_t bytes = smaller(keys * estimate->kv->store->key_size_max, bytes_max);
 
     estimate->cost->work = keys * WORK_LOOK;
-    estimate->cost->told += keys * OP_REPLY_BYTES + bytes;
+    estimate->cost->reply_bytes += keys * OP_REPLY_BYTES + bytes;
     cost_replies(estimate, OP_REPLY_BYTES); /* the cursor */
 }
 
@@ -258,7 +258,7 @@ static void keys(const struct kv *kv, const struct op_context *ctx)
     else if (steps > steps_max)
         work_refuse(ctx, KV_BOUND_WORK);
     else if (reply_fits(kv->store, ctx, search.bytes + search.matched * REPLY_ELEMENT_BYTES))
-        tell_matches(&search, from);
+        reply_matches(&search, from);
 }
 
 static void keys_cost(const struct estimate *estimate)

@@ -48,11 +48,11 @@ static void spop(struct kv *kv, const struct op_context *ctx)
     else if (count == 0)
         op_reply_plain(ctx, KV_REPLY_NULL);
     for (; count > least; count--) {
-        uint32_t place = elements_random_rank(count, &random);
+        uint32_t rank = elements_random_rank(count, &random);
         op_begin_change(kv, &set);
-        collection_at(&set.elements, place, &member);
+        collection_at(&set.elements, rank, &member);
         element_reply_name(ctx, &member);
-        collection_cut(&set.elements, place, 1);
+        collection_cut(&set.elements, rank, 1);
     }
     op_end_change(kv, &set);
 }
@@ -128,9 +128,9 @@ OP_DEFINE(SCOMBINE, LEVEL(4), ACL(OP_READS), .name = "sinter", .types = OP_TYPE_
 static void sstore_notify(const struct kv *kv, const struct kv_op *op,
                           const struct kv_argument *key, uint64_t version)
 {
-    static const char *const names[] = { [KV_SETS_INTERSECT] = "sinterstore",
-                                         [KV_SETS_UNITE] = "sunionstore",
-                                         [KV_SETS_SUBTRACT] = "sdiffstore" };
+    static const char *const names[] = {
+        [SETS_INTER] = "sinterstore", [SETS_UNION] = "sunionstore", [SETS_DIFF] = "sdiffstore"
+    };
 
     notify_key(kv, KV_EVENT_SET, names[op->numbers[0]], key, version);
 }

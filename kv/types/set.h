@@ -3,4 +3,4 @@
 
 #include "kv/op/op.h"
 
-enum kv_set_combination { KV_SETS_INTERSECT, KV_SETS_UNITE, KV_SETS_SUBTRACT };
+enum kv_set_combination { SETS_INTER, SETS_UNION, SETS_DIFF };

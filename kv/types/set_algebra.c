@@ -90,7 +90,7 @@ static double weighted(const struct source *source, const struct element *member
  * each other set. For an intersection, it aggregates the scores too. */
 static bool belongs(const struct sources *sources, struct element *member)
 {
-    const bool is_wanted = sources->how == KV_SETS_INTERSECT;
+    const bool is_wanted = sources->how == SETS_INTER;
     struct collection set;
     struct element found;
 
@@ -112,7 +112,7 @@ static void visit(void *context, const struct element *element)
     struct element member = { .name = element->name };
 
     member.score = weighted(&sources->list[sources->from], element);
-    if (sources->how == KV_SETS_UNITE || belongs(sources, &member))
+    if (sources->how == SETS_UNION || belongs(sources, &member))
         set_builder_add(&sources->members, &member);
 }
 
@@ -133,7 +133,7 @@ static void make_room(const struct sources *sources, uint32_t i, enum kv_type ty
 static bool may_combine(const struct kv *kv, const struct op_context *ctx,
                         const struct sources *sources, uint32_t end)
 {
-    const uint32_t others = sources->how == KV_SETS_UNITE ? 0 : sources->count - 1;
+    const uint32_t others = sources->how == SETS_UNION ? 0 : sources->count - 1;
     struct set_builder_limits all = { 0 };
 
     for (uint32_t i = sources->from; i < end; i++)
@@ -150,7 +150,7 @@ static bool may_combine(const struct kv *kv, const struct op_context *ctx,
  * one so often that no memory would hold all copies. */
 static bool is_repeated(const struct sources *sources, uint32_t i, enum kv_type type)
 {
-    return type == KV_TYPE_SET && sources->how == KV_SETS_UNITE && i > 0 &&
+    return type == KV_TYPE_SET && sources->how == SETS_UNION && i > 0 &&
            sources->list[i].value.bytes == sources->list[i - 1].value.bytes;
 }
 
@@ -181,8 +181,8 @@ bool sets_combine(const struct kv *kv, const struct op_context *ctx, uint32_t fi
     open_sources(kv, ctx, first, has_scores ? 2 : 1, &sources);
     sources.how = (enum kv_set_combination)ctx->op->numbers[0];
     sources.scores = (enum kv_aggregate)ctx->op->numbers[1];
-    sources.from = sources.how == KV_SETS_INTERSECT ? find_smallest(&sources) : 0;
-    const uint32_t end = sources.how == KV_SETS_UNITE ? sources.count : sources.from + 1;
+    sources.from = sources.how == SETS_INTER ? find_smallest(&sources) : 0;
+    const uint32_t end = sources.how == SETS_UNION ? sources.count : sources.from + 1;
     const bool is_allowed = may_combine(kv, ctx, &sources, end);
     if (is_allowed)
         build(&sources, end, has_scores ? KV_TYPE_ZSET : KV_TYPE_SET, result);
@@ -262,12 +262,12 @@ void sets_cost(const struct estimate *estimate)
     const struct kv_op *op = estimate->op;
     const bool stores = (estimate->def->flags & OP_STORES) != 0;
     const bool counts = estimate->def->read == sets_count_common;
-    const int64_t how = counts ? KV_SETS_INTERSECT : op->numbers[0];
+    const int64_t how = counts ? SETS_INTER : op->numbers[0];
     const struct combined sets = measure_sets(estimate, stores);
-    const struct measured *visited = how == KV_SETS_UNITE       ? &sets.sum
-                                     : how == KV_SETS_INTERSECT ? &sets.smallest
-                                                                : &sets.first;
-    const uint32_t sources = how == KV_SETS_UNITE ? sets.count : 1;
+    const struct measured *visited = how == SETS_UNION   ? &sets.sum
+                                     : how == SETS_INTER ? &sets.smallest
+                                                         : &sets.first;
+    const uint32_t sources = how == SETS_UNION ? sets.count : 1;
     const uint64_t besides =
         estimate->def->types == OP_TYPE_SET ? OP_REPLY_BYTES : COST_ELEMENT_REPLY_BYTES;
 

@@ -119,7 +119,7 @@ static void xadd(struct kv *kv, const struct op_context *ctx)
 static void xadd_cost(const struct estimate *estimate)
 {
     cost_puts(estimate, 5);
-    estimate->cost->grown += STRING_SHORT_MAX + COLLECTION_ELEMENT_BYTES;
+    estimate->cost->memory_bytes += STRING_SHORT_MAX + COLLECTION_ELEMENT_BYTES;
 }
 
 static bool xadd_is_valid(const struct kv_op *op)
@@ -297,7 +297,7 @@ static void xrange_cost(const struct estimate *estimate)
     struct stream stream;
 
     stream_open(estimate->kv, &ctx, &estimate->key, &stream);
-    stream_tells_entries(estimate, &stream, ranks_between_ids(&ctx, &stream));
+    stream_cost_entries(estimate, &stream, ranks_between_ids(&ctx, &stream));
 }
 
 /* XRANGE key start end; COUNT (negative: all) -> array of entries, each an array of its id and an
@@ -326,7 +326,7 @@ static struct range news(const struct op_context *ctx, const struct stream *stre
 }
 
 /* Replies with the id after which a blocked client goes on reading each stream. */
-static void tell_ids(const struct kv *kv, const struct op_context *ctx)
+static void reply_ids(const struct kv *kv, const struct op_context *ctx)
 {
     struct kv_argument key, after;
     struct stream stream;
@@ -361,8 +361,8 @@ static uint64_t count_news(const struct kv *kv, const struct op_context *ctx,
     return news(ctx, &stream, after).size;
 }
 
-static void tell_news(const struct kv *kv, const struct op_context *ctx,
-                      const struct kv_argument *key, const struct kv_argument *after)
+static void reply_news(const struct kv *kv, const struct op_context *ctx,
+                       const struct kv_argument *key, const struct kv_argument *after)
 {
     struct stream stream;
 
@@ -389,7 +389,7 @@ static void xread(const struct kv *kv, const struct op_context *ctx)
         told += count > 0;
     }
     if (told == 0 && op_has(ctx, XREAD_OR_IDS))
-        tell_ids(kv, ctx);
+        reply_ids(kv, ctx);
     if (told == 0 && !op_has(ctx, XREAD_OR_IDS))
         op_reply_plain(ctx, KV_REPLY_NULL_ARRAY);
     if (told == 0)
@@ -400,7 +400,7 @@ static void xread(const struct kv *kv, const struct op_context *ctx)
             continue;
         op_reply(ctx, &(struct kv_reply){ KV_REPLY_STREAM, .number = 2 });
         op_reply_bytes(ctx, key.bytes, key.size);
-        tell_news(kv, ctx, &key, &after);
+        reply_news(kv, ctx, &key, &after);
     }
 }
 
@@ -412,13 +412,13 @@ static void xread_cost(const struct estimate *estimate)
     size_t at = 0;
 
     while (kv_op_next(estimate->op, &at, &key) && kv_op_next(estimate->op, &at, &after)) {
-        estimate->cost->told += key.size;
+        estimate->cost->reply_bytes += key.size;
         if (kv_is_changes(&key)) {
-            stream_tells(estimate, changes_told(estimate, &after));
+            stream_cost_reply(estimate, changes_reply_bytes(estimate, &after));
             continue;
         }
         stream_open(estimate->kv, &ctx, &key, &stream);
-        stream_tells_entries(estimate, &stream, news(&ctx, &stream, &after));
+        stream_cost_entries(estimate, &stream, news(&ctx, &stream, &after));
     }
 }
 

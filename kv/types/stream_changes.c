@@ -6,9 +6,9 @@
 
 /* A reply from the change feed ends once it has this many bytes: readers ask again anyway, and no
  * turn of the event loop may take long. */
-#define TOLD_MAX (256u << 10)
+#define REPLY_BYTES_MAX (256u << 10)
 /* The most that one change takes in a reply, besides its key. */
-#define CHANGE_TOLD (12 * OP_REPLY_BYTES + 2 * STREAM_ID_TEXT_MAX + 64u)
+#define CHANGE_REPLY_BYTES (12 * OP_REPLY_BYTES + 2 * STREAM_ID_TEXT_MAX + 64u)
 
 /* -- Replies ----------------------------------------------------------------------------------- */
 
@@ -22,12 +22,12 @@ struct stream_id changes_last(const struct kv *kv)
     return id_of(&kv->store->changes->last);
 }
 
-static void tell_text(const struct op_context *ctx, const char *text)
+static void reply_text(const struct op_context *ctx, const char *text)
 {
     op_reply_bytes(ctx, (const uint8_t *)text, (uint32_t)strlen(text));
 }
 
-static void tell_change(const struct op_context *ctx, const struct change *change)
+static void reply_change(const struct op_context *ctx, const struct change *change)
 {
     const struct kv_event *event = &change->event;
     const struct stream_id id = id_of(&change->id);
@@ -36,16 +36,16 @@ static void tell_change(const struct op_context *ctx, const struct change *chang
     op_reply_array(ctx, 2);
     stream_reply_id(ctx, &id);
     op_reply_array(ctx, 4 + 2u * has_key + 2u * (event->version != 0));
-    tell_text(ctx, "event");
-    tell_text(ctx, event->name);
-    tell_text(ctx, "database");
+    reply_text(ctx, "event");
+    reply_text(ctx, event->name);
+    reply_text(ctx, "database");
     op_reply_cursor(ctx, event->database);
     if (has_key) {
-        tell_text(ctx, "key");
+        reply_text(ctx, "key");
         op_reply_bytes(ctx, event->key.bytes, event->key.size);
     }
     if (event->version != 0) {
-        tell_text(ctx, "version");
+        reply_text(ctx, "version");
         op_reply_cursor(ctx, event->version);
     }
 }
@@ -77,10 +77,10 @@ static bool find_news(const struct kv *kv, const struct kv_argument *after, int6
         change_feed_from_last(changes, &walk);
     }
     news->from = walk;
-    while ((most == 0 || news->count < most) && news->told < TOLD_MAX &&
+    while ((most == 0 || news->count < most) && news->told < REPLY_BYTES_MAX &&
            change_feed_next(&walk, &change)) {
         news->count++;
-        news->told += CHANGE_TOLD + change.event.key.size;
+        news->told += CHANGE_REPLY_BYTES + change.event.key.size;
     }
     return true;
 }
@@ -102,7 +102,7 @@ void changes_reply_news(const struct kv *kv, const struct op_context *ctx,
     (void)find_news(kv, after, ctx->op->numbers[0], &news);
     op_reply_array(ctx, news.count);
     for (uint32_t i = 0; i < news.count && change_feed_next(&news.from, &change); i++)
-        tell_change(ctx, &change);
+        reply_change(ctx, &change);
 }
 
 struct text {
@@ -110,14 +110,14 @@ struct text {
     uint32_t size;
 };
 
-static void add(struct text *text, const char *piece, const struct kv_change_id *id)
+static void add(struct text *text, const char *element, const struct kv_change_id *id)
 {
-    const uint32_t size = (uint32_t)strlen(piece);
+    const uint32_t size = (uint32_t)strlen(element);
     const struct stream_id told = id_of(id);
     uint8_t digits[STREAM_ID_TEXT_MAX];
     const uint32_t from = stream_print_id(&told, digits);
 
-    memcpy(text->bytes + text->size, piece, size);
+    memcpy(text->bytes + text->size, element, size);
     memcpy(text->bytes + text->size + size, digits + from, sizeof digits - from);
     text->size += size + (uint32_t)sizeof digits - from;
 }
@@ -135,25 +135,25 @@ void changes_reply_missing(const struct kv *kv, const struct op_context *ctx)
                       .type = KV_REPLY_ERROR_TEXT, .bytes = text.bytes, .size = text.size });
 }
 
-uint64_t changes_told(const struct estimate *estimate, const struct kv_argument *after)
+uint64_t changes_reply_bytes(const struct estimate *estimate, const struct kv_argument *after)
 {
     struct news news;
 
-    if (estimate->in_flight.grown > 0) /* writes in flight will add changes */
-        return TOLD_MAX + CHANGE_TOLD + KV_KEY_SIZE_MAX;
+    if (estimate->in_flight.memory_bytes > 0) /* writes in flight will add changes */
+        return REPLY_BYTES_MAX + CHANGE_REPLY_BYTES + KV_KEY_SIZE_MAX;
     return find_news(estimate->kv, after, estimate->op->numbers[0], &news) ? news.told : 0;
 }
 
 /* -- XINFO STREAM ------------------------------------------------------------------------------ */
 
-static void tell_edge(const struct op_context *ctx, const char *word,
-                      struct change_feed_cursor walk)
+static void reply_edge(const struct op_context *ctx, const char *word,
+                       struct change_feed_cursor walk)
 {
     struct change change;
 
-    tell_text(ctx, word);
+    reply_text(ctx, word);
     if (change_feed_next(&walk, &change))
-        tell_change(ctx, &change);
+        reply_change(ctx, &change);
     else
         op_reply_plain(ctx, KV_REPLY_NULL);
 }
@@ -165,7 +165,7 @@ void changes_reply_info(const struct kv *kv, const struct op_context *ctx)
     struct change_feed_cursor walk = all, last;
     struct change first = { .id = { 0, 0 } };
 
-    if (ctx->op->numbers[0] != KV_INFO_STREAM) {
+    if (ctx->op->numbers[0] != XINFO_STREAM) {
         op_reply_error(ctx, KV_IS_CHANGES);
         return;
     }
@@ -179,8 +179,8 @@ void changes_reply_info(const struct kv *kv, const struct op_context *ctx)
                                   .last = id_of(&changes->last),
                                   .deleted = id_of(&changes->missing),
                               });
-    tell_text(ctx, "groups");
+    reply_text(ctx, "groups");
     op_reply_number(ctx, 0);
-    tell_edge(ctx, "first-entry", all);
-    tell_edge(ctx, "last-entry", last);
+    reply_edge(ctx, "first-entry", all);
+    reply_edge(ctx, "last-entry", last);
 }

@@ -15,4 +15,4 @@ void changes_reply_missing(const struct kv *kv, const struct op_context *ctx);
 struct stream_id changes_last(const struct kv *kv);
 void changes_reply_info(const struct kv *kv, const struct op_context *ctx);
 /* For costs: the size of XREAD's reply with the changes after this id. */
-uint64_t changes_told(const struct estimate *estimate, const struct kv_argument *after);
+uint64_t changes_reply_bytes(const struct estimate *estimate, const struct kv_argument *after);

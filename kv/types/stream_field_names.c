@@ -6,7 +6,7 @@
  *
  * A set stays as long as its stream. Names are shared if that saves much; and only if the values have
  * a byte each, on average: so a reply is never much longer than the elements that it contains, which
- * costs rely on (told_by() in kv/types/stream.c). */
+ * costs rely on (reply_bytes_of() in kv/types/stream.c). */
 #include "kv/types/stream_field_names.h"
 
 #define SHARED STREAM_SHARED
@@ -88,8 +88,8 @@ void stream_reply_entry(const struct op_context *ctx, const struct stream *strea
     }
 }
 
-uint64_t stream_told(const struct stream *stream, struct stream_names *names,
-                     const struct element *entry)
+uint64_t stream_entry_reply_bytes(const struct stream *stream, struct stream_names *names,
+                                  const struct element *entry)
 {
     struct fields fields = fields_of(stream, names, entry);
     uint64_t told = 3 * OP_REPLY_BYTES + STREAM_ID_TEXT_MAX;
@@ -125,12 +125,12 @@ static uint8_t find_set(struct kv *kv, struct stream *stream, const struct kv_ar
 {
     const struct collection *elements = &stream->opened.elements;
     const struct stream_name first = stream_name(STREAM_NAMES, NULL, 0, NULL);
-    const uint32_t place = stream_before(stream, &first), left = collection_count(elements) - place;
+    const uint32_t rank = stream_before(stream, &first), left = collection_count(elements) - rank;
     struct element element;
     struct walk walk;
     uint64_t set = 1;
 
-    collection_walk(&walk, elements, place, left < SETS_MAX ? left : SETS_MAX, false);
+    collection_walk(&walk, elements, rank, left < SETS_MAX ? left : SETS_MAX, false);
     for (; collection_next(&walk, &element) && element.name.bytes[0] == STREAM_NAMES; set++)
         if (op_is_same(&element.value, names))
             return (uint8_t)set;

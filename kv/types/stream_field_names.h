@@ -12,8 +12,8 @@ struct stream_names {
 void stream_reply_entry(const struct op_context *ctx, const struct stream *stream,
                         struct stream_names *names, const struct element *entry);
 /* For costs: the size of a reply with this entry. */
-uint64_t stream_told(const struct stream *stream, struct stream_names *names,
-                     const struct element *entry);
+uint64_t stream_entry_reply_bytes(const struct stream *stream, struct stream_names *names,
+                                  const struct element *entry);
 /* Returns what to store for a new entry: the packed fields as they are, or a form with shared
  * names, which is written to `bytes` and is at most 2 bytes longer. May add a set of names to the
  * stream. */

@@ -116,15 +116,15 @@ static void set_read(const struct op_context *ctx, const struct stream *stream,
 
 /* Whether the stream and the group exist, or are missing, as the subcommand needs. If not, replies
  * with an error. */
-static bool is_possible(const struct op_context *ctx, const struct stream *stream, bool has_group)
+static bool is_allowed(const struct op_context *ctx, const struct stream *stream, bool has_group)
 {
     const int64_t action = ctx->op->numbers[0];
 
     if (!stream_exists(stream) && !op_has(ctx, XGROUP_MKSTREAM))
         op_reply_error(ctx, KV_NO_STREAM);
-    else if (has_group && action == KV_GROUP_CREATE)
+    else if (has_group && action == XGROUP_CREATE)
         op_reply_error(ctx, KV_GROUP_EXISTS);
-    else if (!has_group && action != KV_GROUP_CREATE && action != KV_GROUP_DESTROY)
+    else if (!has_group && action != XGROUP_CREATE && action != XGROUP_DESTROY)
         op_reply_error(ctx, KV_NO_GROUP);
     else
         return true;
@@ -141,29 +141,29 @@ static void xgroup(struct kv *kv, const struct op_context *ctx)
     op_arguments(ctx, arguments, 3);
     stream_open(kv, ctx, &arguments[0], &stream);
     const bool has_group = group_find(&stream, &arguments[1], &group);
-    if (!is_possible(ctx, &stream, has_group))
+    if (!is_allowed(ctx, &stream, has_group))
         return;
     switch ((enum kv_group_action)ctx->op->numbers[0]) {
-    case KV_GROUP_CREATE:
+    case XGROUP_CREATE:
         group.number = group_next_number(kv, &stream);
         set_read(ctx, &stream, &arguments[2], &group);
         group_set(kv, &stream, &arguments[1], &group);
         op_reply_plain(ctx, KV_REPLY_OK);
         break;
-    case KV_GROUP_SET_ID:
+    case XGROUP_SETID:
         set_read(ctx, &stream, &arguments[2], &group);
         group_set(kv, &stream, &arguments[1], &group);
         op_reply_plain(ctx, KV_REPLY_OK);
         break;
-    case KV_GROUP_DESTROY:
+    case XGROUP_DESTROY:
         if (has_group)
             remove_group(kv, &stream, &arguments[1], &group);
         op_reply_number(ctx, has_group);
         break;
-    case KV_GROUP_CREATE_CONSUMER:
+    case XGROUP_CREATECONSUMER:
         op_reply_number(ctx, consumer_take(kv, ctx, &stream, &group, &arguments[2], &consumer));
         break;
-    case KV_GROUP_DELETE_CONSUMER:
+    case XGROUP_DELCONSUMER:
         op_reply_number(ctx, (int64_t)drop_consumer(kv, ctx, &stream, &group, &arguments[2]));
         break;
     }
@@ -184,7 +184,7 @@ static uint64_t work_to_drop(const struct estimate *estimate)
     stream_open(estimate->kv, &ctx, &arguments[0], &stream);
     if (!group_find(&stream, &arguments[1], &group))
         return 0;
-    if (estimate->op->numbers[0] == KV_GROUP_DESTROY)
+    if (estimate->op->numbers[0] == XGROUP_DESTROY)
         return part_of(&stream, STREAM_CONSUMER, group.number).size * WORK_CHANGE;
     return consumer_find(&stream, &group, &arguments[2], &consumer)
                ? part_of(&stream, STREAM_OWNED, consumer.number).size * 2 * WORK_CHANGE
@@ -199,21 +199,20 @@ static void xgroup_cost(const struct estimate *estimate)
     struct found found;
 
     cost_puts(estimate, 4);
-    if (action == KV_GROUP_CREATE || action == KV_GROUP_CREATE_CONSUMER)
-        estimate->cost->grown += estimate->op->arguments_size;
+    if (action == XGROUP_CREATE || action == XGROUP_CREATECONSUMER)
+        estimate->cost->memory_bytes += estimate->op->arguments_size;
     else
-        estimate->cost->grown = 0;
-    if (action == KV_GROUP_DELETE_CONSUMER || action == KV_GROUP_DESTROY)
+        estimate->cost->memory_bytes = 0;
+    if (action == XGROUP_DELCONSUMER || action == XGROUP_DESTROY)
         estimate->cost->work = work_to_drop(estimate);
-    if (action == KV_GROUP_SET_ID && op_find(estimate->kv, &estimate->key, &found))
-        estimate->cost->collection = cost_weight(&found.item);
+    if (action == XGROUP_SETID && op_find(estimate->kv, &estimate->key, &found))
+        estimate->cost->moved_weight = cost_weight(&found.item);
 }
 
 static bool xgroup_is_valid(const struct kv_op *op)
 {
     return STREAM_ARGUMENTS(op, STREAM_ANY, STREAM_GROUP_NAME,
-                            op->numbers[0] <= KV_GROUP_SET_ID ? STREAM_ID_OR_NONE
-                                                              : STREAM_GROUP_NAME);
+                            op->numbers[0] <= XGROUP_SETID ? STREAM_ID_OR_NONE : STREAM_GROUP_NAME);
 }
 
 /* consumer_take() reports a new consumer, since other ops create consumers too. */
@@ -221,13 +220,13 @@ static void xgroup_notify(const struct kv *kv, const struct kv_op *op,
                           const struct kv_argument *key, uint64_t version)
 {
     static const char *const names[] = {
-        [KV_GROUP_CREATE] = "xgroup-create",
-        [KV_GROUP_SET_ID] = "xgroup-setid",
-        [KV_GROUP_DESTROY] = "xgroup-destroy",
-        [KV_GROUP_DELETE_CONSUMER] = "xgroup-delconsumer",
+        [XGROUP_CREATE] = "xgroup-create",
+        [XGROUP_SETID] = "xgroup-setid",
+        [XGROUP_DESTROY] = "xgroup-destroy",
+        [XGROUP_DELCONSUMER] = "xgroup-delconsumer",
     };
 
-    if (op->numbers[0] != KV_GROUP_CREATE_CONSUMER)
+    if (op->numbers[0] != XGROUP_CREATECONSUMER)
         notify_key(kv, KV_EVENT_STREAM, names[op->numbers[0]], key, version);
 }
 

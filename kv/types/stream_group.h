@@ -8,7 +8,17 @@
 #define XCLAIM_JUSTID 0x0200u /* also of XAUTOCLAIM */
 #define XCLAIM_FORCE 0x0400u
 
-enum kv_group_action { KV_GROUP_CREATE, KV_GROUP_SET_ID, KV_GROUP_DESTROY, KV_GROUP_CREATE_CONSUMER, KV_GROUP_DELETE_CONSUMER };
-enum kv_stream_info { KV_INFO_STREAM, KV_INFO_FULL, KV_INFO_GROUPS, KV_INFO_CONSUMERS,
-    KV_INFO_UNREAD /* only the leader asks for it: how many entries the group has not read */
+enum kv_group_action {
+    XGROUP_CREATE,
+    XGROUP_SETID,
+    XGROUP_DESTROY,
+    XGROUP_CREATECONSUMER,
+    XGROUP_DELCONSUMER
+};
+enum kv_stream_info {
+    XINFO_STREAM,
+    XINFO_FULL,
+    XINFO_GROUPS,
+    XINFO_CONSUMERS,
+    XINFO_UNREAD /* only the leader asks for it: how many entries the group has not read */
 };

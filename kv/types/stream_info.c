@@ -4,8 +4,8 @@
 #include "kv/types/stream_pel.h"
 #include "kv/types/stream_reply.h"
 
-static void tell_consumer(const struct op_context *ctx, const struct stream *stream,
-                          uint64_t number)
+static void reply_consumer(const struct op_context *ctx, const struct stream *stream,
+                           uint64_t number)
 {
     const struct stream_name called = stream_name(STREAM_CALLED, &number, 1, NULL);
     const struct kv_argument name = stream_text(stream, &called);
@@ -17,8 +17,8 @@ static void tell_consumer(const struct op_context *ctx, const struct stream *str
 
 /* The summary form of XPENDING: the size of the PEL, its first and last id, and how many entries
  * each consumer has. */
-static void tell_summary(const struct op_context *ctx, const struct stream *stream,
-                         const struct group *group)
+static void reply_summary(const struct op_context *ctx, const struct stream *stream,
+                          const struct group *group)
 {
     const struct range all = part_of(stream, STREAM_PENDING, group->number);
     struct consumers consumers = consumers_of(stream, group);
@@ -59,7 +59,7 @@ struct wanted {
 
 /* Counts the wanted PEL entries, and replies with them if `is_sent`. */
 static uint32_t visit(const struct op_context *ctx, const struct stream *stream,
-                      const struct group *group, const struct wanted *wanted, bool is_told)
+                      const struct group *group, const struct wanted *wanted, bool is_sent)
 {
     const int64_t most = ctx->op->numbers[0], idle_min = ctx->op->numbers[1];
     const uint32_t from = pending_before(stream, wanted->part, wanted->owner, &wanted->from);
@@ -82,19 +82,19 @@ static uint32_t visit(const struct op_context *ctx, const struct stream *stream,
         if (idle_min > 0 && idle_ms < idle_min)
             continue;
         count++;
-        if (!is_told)
+        if (!is_sent)
             continue;
         op_reply_array(ctx, 4);
         stream_reply_id(ctx, &id);
-        tell_consumer(ctx, stream, pending.consumer);
+        reply_consumer(ctx, stream, pending.consumer);
         op_reply_number(ctx, idle_ms > 0 ? idle_ms : 0);
         op_reply_number(ctx, (int64_t)pending.times);
     }
     return count;
 }
 
-static void tell_pending(const struct kv *kv, const struct op_context *ctx,
-                         const struct stream *stream, const struct group *group)
+static void reply_pending(const struct kv *kv, const struct op_context *ctx,
+                          const struct stream *stream, const struct group *group)
 {
     struct kv_argument arguments[5]; /* key, group, from, to, consumer */
     struct wanted wanted = { STREAM_PENDING, group->number, stream_now(kv, ctx), .end = 0 };
@@ -128,19 +128,19 @@ static void xpending(const struct kv *kv, const struct op_context *ctx)
     if (!group_find(&stream, &arguments[1], &group))
         op_reply_error(ctx, KV_NO_GROUP);
     else if (ctx->op->count == 2)
-        tell_summary(ctx, &stream, &group);
+        reply_summary(ctx, &stream, &group);
     else
-        tell_pending(kv, ctx, &stream, &group);
+        reply_pending(kv, ctx, &stream, &group);
 }
 
 /* -- XINFO ------------------------------------------------------------------------------------- */
 
-static void tell_map(const struct op_context *ctx, uint32_t pairs)
+static void reply_map(const struct op_context *ctx, uint32_t pairs)
 {
     op_reply(ctx, &(struct kv_reply){ KV_REPLY_MAP, .number = pairs });
 }
 
-static void tell_name(const struct op_context *ctx, const struct kv_argument *name)
+static void reply_name(const struct op_context *ctx, const struct kv_argument *name)
 {
     stream_reply_word(ctx, "name");
     op_reply_bytes(ctx, name->bytes, name->size);
@@ -148,7 +148,7 @@ static void tell_name(const struct op_context *ctx, const struct kv_argument *na
 
 /* Replies with a name and a count that may be unknown. `count_1` is the count plus 1, or 0 for
  * unknown. */
-static void tell_known(const struct op_context *ctx, const char *word, uint64_t count_1)
+static void reply_known(const struct op_context *ctx, const char *word, uint64_t count_1)
 {
     stream_reply_word(ctx, word);
     if (count_1 == 0)
@@ -157,8 +157,8 @@ static void tell_known(const struct op_context *ctx, const char *word, uint64_t 
         op_reply_number(ctx, (count_1 < INT64_MAX ? (int64_t)count_1 : INT64_MAX) - 1);
 }
 
-static void tell_lag(const struct op_context *ctx, const struct stream *stream,
-                     const struct group *group)
+static void reply_lag(const struct op_context *ctx, const struct stream *stream,
+                      const struct group *group)
 {
     int64_t lag;
 
@@ -169,7 +169,7 @@ static void tell_lag(const struct op_context *ctx, const struct stream *stream,
         op_reply_plain(ctx, KV_REPLY_NULL);
 }
 
-static void tell_stream(const struct op_context *ctx, const struct stream *stream)
+static void reply_stream(const struct op_context *ctx, const struct stream *stream)
 {
     const uint32_t count = stream_entries(stream);
 
@@ -186,7 +186,7 @@ static void tell_stream(const struct op_context *ctx, const struct stream *strea
 /* Walks over the groups of a stream. */
 struct groups {
     const struct stream *stream;
-    uint32_t place, end;
+    uint32_t rank, end;
     struct kv_argument name;
     struct group group;
 };
@@ -207,16 +207,16 @@ static bool next_group(struct groups *groups)
 {
     struct element element;
 
-    if (groups->place == groups->end)
+    if (groups->rank == groups->end)
         return false;
-    collection_at(&groups->stream->opened.elements, groups->place++, &element);
+    collection_at(&groups->stream->opened.elements, groups->rank++, &element);
     groups->name = (struct kv_argument){ element.name.bytes + 1, element.name.size - 1 };
     (void)stream_read(&element.value, &groups->group, sizeof groups->group);
     return true;
 }
 
-static void tell_edge(const struct op_context *ctx, const struct stream *stream, const char *word,
-                      uint32_t place)
+static void reply_edge(const struct op_context *ctx, const struct stream *stream, const char *word,
+                       uint32_t rank)
 {
     struct element entry;
 
@@ -225,40 +225,40 @@ static void tell_edge(const struct op_context *ctx, const struct stream *stream,
         op_reply_plain(ctx, KV_REPLY_NULL);
         return;
     }
-    collection_at(&stream->opened.elements, place, &entry);
+    collection_at(&stream->opened.elements, rank, &entry);
     stream_reply_entry(ctx, stream, &(struct stream_names){ 0 }, &entry);
 }
 
-static void tell_short(const struct op_context *ctx, const struct stream *stream)
+static void reply_short(const struct op_context *ctx, const struct stream *stream)
 {
     const struct groups groups = groups_of(stream);
 
-    tell_map(ctx, 10);
-    tell_stream(ctx, stream);
-    stream_reply_count(ctx, "groups", groups.end - groups.place);
-    tell_edge(ctx, stream, "first-entry", stream_first(stream));
-    tell_edge(ctx, stream, "last-entry", collection_count(&stream->opened.elements) - 1);
+    reply_map(ctx, 10);
+    reply_stream(ctx, stream);
+    stream_reply_count(ctx, "groups", groups.end - groups.rank);
+    reply_edge(ctx, stream, "first-entry", stream_first(stream));
+    reply_edge(ctx, stream, "last-entry", collection_count(&stream->opened.elements) - 1);
 }
 
-static void tell_groups(const struct op_context *ctx, const struct stream *stream)
+static void reply_groups(const struct op_context *ctx, const struct stream *stream)
 {
     struct groups groups = groups_of(stream);
 
-    op_reply_array(ctx, groups.end - groups.place);
+    op_reply_array(ctx, groups.end - groups.rank);
     while (next_group(&groups)) {
         const struct group *group = &groups.group;
-        tell_map(ctx, 6);
-        tell_name(ctx, &groups.name);
+        reply_map(ctx, 6);
+        reply_name(ctx, &groups.name);
         stream_reply_count(ctx, "consumers", part_of(stream, STREAM_CONSUMER, group->number).size);
         stream_reply_count(ctx, "pending", part_of(stream, STREAM_PENDING, group->number).size);
         stream_reply_named_id(ctx, "last-delivered-id", &group->last);
-        tell_known(ctx, "entries-read", group->read_1);
-        tell_lag(ctx, stream, group);
+        reply_known(ctx, "entries-read", group->read_1);
+        reply_lag(ctx, stream, group);
     }
 }
 
-static void tell_consumers(const struct kv *kv, const struct op_context *ctx,
-                           const struct stream *stream, const struct group *group)
+static void reply_consumers(const struct kv *kv, const struct op_context *ctx,
+                            const struct stream *stream, const struct group *group)
 {
     struct consumers consumers = consumers_of(stream, group);
     const uint64_t now_ms = stream_now(kv, ctx);
@@ -268,8 +268,8 @@ static void tell_consumers(const struct kv *kv, const struct op_context *ctx,
         const struct consumer *consumer = &consumers.consumer;
         const int64_t idle_ms = (int64_t)(now_ms - consumer->seen_ms);
         const int64_t inactive_ms = (int64_t)(now_ms - (consumer->active_ms_1 - 1));
-        tell_map(ctx, 4);
-        tell_name(ctx, &consumers.name);
+        reply_map(ctx, 4);
+        reply_name(ctx, &consumers.name);
         stream_reply_count(ctx, "pending", part_of(stream, STREAM_OWNED, consumer->number).size);
         stream_reply_word(ctx, "idle");
         op_reply_number(ctx, idle_ms > 0 ? idle_ms : 0);
@@ -282,8 +282,8 @@ static void tell_consumers(const struct kv *kv, const struct op_context *ctx,
 
 /* Replies with the first PEL entries of a group, each with its consumer's name; or with those of
  * the consumer `of`. */
-static void tell_all_pending(const struct op_context *ctx, const struct stream *stream,
-                             const struct group *group, const struct consumer *of)
+static void reply_all_pending(const struct op_context *ctx, const struct stream *stream,
+                              const struct group *group, const struct consumer *of)
 {
     const struct range all = of == NULL ? part_of(stream, STREAM_PENDING, group->number)
                                         : part_of(stream, STREAM_OWNED, of->number);
@@ -300,52 +300,52 @@ static void tell_all_pending(const struct op_context *ctx, const struct stream *
         op_reply_array(ctx, of == NULL ? 4 : 3);
         stream_reply_id(ctx, &id);
         if (of == NULL)
-            tell_consumer(ctx, stream, pending.consumer);
+            reply_consumer(ctx, stream, pending.consumer);
         op_reply_number(ctx, (int64_t)pending.since_ms);
         op_reply_number(ctx, (int64_t)pending.times);
     }
 }
 
-static void tell_full_group(const struct op_context *ctx, const struct stream *stream,
-                            const struct groups *groups)
+static void reply_full_group(const struct op_context *ctx, const struct stream *stream,
+                             const struct groups *groups)
 {
     const struct group *group = &groups->group;
     struct consumers consumers = consumers_of(stream, group);
 
-    tell_map(ctx, 7);
-    tell_name(ctx, &groups->name);
+    reply_map(ctx, 7);
+    reply_name(ctx, &groups->name);
     stream_reply_named_id(ctx, "last-delivered-id", &group->last);
-    tell_known(ctx, "entries-read", group->read_1);
-    tell_lag(ctx, stream, group);
-    tell_all_pending(ctx, stream, group, NULL);
+    reply_known(ctx, "entries-read", group->read_1);
+    reply_lag(ctx, stream, group);
+    reply_all_pending(ctx, stream, group, NULL);
     stream_reply_word(ctx, "consumers");
     op_reply_array(ctx, (uint32_t)consumers.left.size);
     while (consumers_next(&consumers)) {
         const struct consumer *consumer = &consumers.consumer;
-        tell_map(ctx, 5);
-        tell_name(ctx, &consumers.name);
+        reply_map(ctx, 5);
+        reply_name(ctx, &consumers.name);
         stream_reply_count(ctx, "seen-time", consumer->seen_ms);
         stream_reply_count(ctx, "active-time", consumer->active_ms_1 - 1);
-        tell_all_pending(ctx, stream, group, consumer);
+        reply_all_pending(ctx, stream, group, consumer);
     }
 }
 
-static void tell_full(const struct op_context *ctx, const struct stream *stream)
+static void reply_full(const struct op_context *ctx, const struct stream *stream)
 {
     const uint64_t most = (uint64_t)ctx->op->numbers[1];
     const uint32_t count = stream_entries(stream);
     struct groups groups = groups_of(stream);
 
-    tell_map(ctx, 9);
-    tell_stream(ctx, stream);
+    reply_map(ctx, 9);
+    reply_stream(ctx, stream);
     stream_reply_word(ctx, "entries");
     stream_reply_entries(
         ctx, stream,
         (struct range){ stream_first(stream), most > 0 && most < count ? most : count });
     stream_reply_word(ctx, "groups");
-    op_reply_array(ctx, groups.end - groups.place);
+    op_reply_array(ctx, groups.end - groups.rank);
     while (next_group(&groups))
-        tell_full_group(ctx, stream, &groups);
+        reply_full_group(ctx, stream, &groups);
 }
 
 static void xinfo(const struct kv *kv, const struct op_context *ctx)
@@ -365,22 +365,22 @@ static void xinfo(const struct kv *kv, const struct op_context *ctx)
         return;
     }
     switch ((enum kv_stream_info)ctx->op->numbers[0]) {
-    case KV_INFO_STREAM:
-        tell_short(ctx, &stream);
+    case XINFO_STREAM:
+        reply_short(ctx, &stream);
         break;
-    case KV_INFO_FULL:
-        tell_full(ctx, &stream);
+    case XINFO_FULL:
+        reply_full(ctx, &stream);
         break;
-    case KV_INFO_GROUPS:
-        tell_groups(ctx, &stream);
+    case XINFO_GROUPS:
+        reply_groups(ctx, &stream);
         break;
-    case KV_INFO_CONSUMERS:
+    case XINFO_CONSUMERS:
         if (group_find(&stream, &arguments[1], &group))
-            tell_consumers(kv, ctx, &stream, &group);
+            reply_consumers(kv, ctx, &stream, &group);
         else
             op_reply_error(ctx, KV_NO_GROUP);
         break;
-    case KV_INFO_UNREAD:
+    case XINFO_UNREAD:
         if (group_find(&stream, &arguments[1], &group))
             op_reply_number(ctx, group_news(&stream, &group));
         else
@@ -392,7 +392,7 @@ static void xinfo(const struct kv *kv, const struct op_context *ctx)
 /* -- Costs ------------------------------------------------------------------------------------- */
 
 /* The most that a PEL entry or a consumer takes in a reply, besides the consumer's name. */
-#define PENDING_TOLD (16 * OP_REPLY_BYTES)
+#define PENDING_REPLY_BYTES (16 * OP_REPLY_BYTES)
 /* A summary allows for so many more consumers, to which writes in flight may deliver their first
  * entry. */
 #define CONSUMERS_SOON 1024u
@@ -414,25 +414,25 @@ static void xpending_cost(const struct estimate *estimate)
         count += is_summary ? CONSUMERS_SOON : stream_entries(&stream);
     if (!is_summary && count > (uint64_t)estimate->op->numbers[0])
         count = (uint64_t)estimate->op->numbers[0];
-    stream_tells(estimate, count * PENDING_TOLD);
+    stream_cost_reply(estimate, count * PENDING_REPLY_BYTES);
 }
 
 /* The ranks of the groups or consumers that XINFO reports; with FULL, of both. */
-static struct range told_besides(const struct estimate *estimate, const struct stream *stream)
+static struct range ranks_of_groups(const struct estimate *estimate, const struct stream *stream)
 {
     struct group group;
 
     switch ((enum kv_stream_info)estimate->op->numbers[0]) {
-    case KV_INFO_STREAM:
-    case KV_INFO_UNREAD:
+    case XINFO_STREAM:
+    case XINFO_UNREAD:
         break;
-    case KV_INFO_FULL:
+    case XINFO_FULL:
         return (struct range){ 0, part_of(stream, STREAM_PENDING, 0).from };
-    case KV_INFO_GROUPS: {
+    case XINFO_GROUPS: {
         const struct groups groups = groups_of(stream);
-        return (struct range){ groups.place, groups.end - groups.place };
+        return (struct range){ groups.rank, groups.end - groups.rank };
     }
-    case KV_INFO_CONSUMERS:
+    case XINFO_CONSUMERS:
         if (group_find(stream, &estimate->second, &group))
             return part_of(stream, STREAM_CONSUMER, group.number);
         break;
@@ -442,45 +442,45 @@ static struct range told_besides(const struct estimate *estimate, const struct s
 
 /* For XINFO STREAM FULL: the size of the reply with the first PEL entries of each group and of each
  * consumer. */
-static uint64_t told_by_all_pending(const struct stream *stream, uint64_t most)
+static uint64_t reply_bytes_of_all_pending(const struct stream *stream, uint64_t most)
 {
     const struct groups groups = groups_of(stream);
     const uint64_t first = part_of(stream, STREAM_PENDING, 0).from;
     const uint64_t all = part_of(stream, STREAM_OWNED, 0).from - first;
     const uint64_t each = most > 0 && most < all ? most : all;
-    const uint64_t of_groups = (groups.end - groups.place) * each;
+    const uint64_t of_groups = (groups.end - groups.rank) * each;
     const uint64_t of_consumers = (first - groups.end) * each;
 
-    return (of_groups < all ? of_groups : all) * (PENDING_TOLD + KV_GROUP_NAME_MAX) +
-           (of_consumers < all ? of_consumers : all) * PENDING_TOLD;
+    return (of_groups < all ? of_groups : all) * (PENDING_REPLY_BYTES + KV_GROUP_NAME_MAX) +
+           (of_consumers < all ? of_consumers : all) * PENDING_REPLY_BYTES;
 }
 
 static void xinfo_cost(const struct estimate *estimate)
 {
-    const bool is_full = estimate->op->numbers[0] == KV_INFO_FULL;
+    const bool is_full = estimate->op->numbers[0] == XINFO_FULL;
     const struct op_context ctx = cost_context(estimate);
     const uint64_t most = (uint64_t)estimate->op->numbers[1];
     struct stream stream;
 
     if (kv_is_changes(&estimate->key)) {
-        stream_tells(estimate, PENDING_TOLD * 8 + 2 * KV_KEY_SIZE_MAX);
+        stream_cost_reply(estimate, PENDING_REPLY_BYTES * 8 + 2 * KV_KEY_SIZE_MAX);
         return;
     }
     stream_open(estimate->kv, &ctx, &estimate->key, &stream);
     const uint32_t first = stream_first(&stream), count = stream_entries(&stream);
-    const struct range besides = told_besides(estimate, &stream);
-    const uint64_t told = stream_bytes(&stream, besides) + besides.size * PENDING_TOLD;
-    stream_tells(estimate,
-                 PENDING_TOLD * 4 + 2 * told + (is_full ? told_by_all_pending(&stream, most) : 0));
+    const struct range besides = ranks_of_groups(estimate, &stream);
+    const uint64_t told = stream_bytes(&stream, besides) + besides.size * PENDING_REPLY_BYTES;
+    stream_cost_reply(estimate, PENDING_REPLY_BYTES * 4 + 2 * told +
+                                    (is_full ? reply_bytes_of_all_pending(&stream, most) : 0));
     for (uint32_t i = 0; i < 2 && !is_full; i++) { /* writes in flight may add entries */
         if (count == 0)
-            stream_tells(estimate, 0);
+            stream_cost_reply(estimate, 0);
         else
-            stream_tells_entries(estimate, &stream, (struct range){ first + i * (count - 1), 1 });
+            stream_cost_entries(estimate, &stream, (struct range){ first + i * (count - 1), 1 });
     }
     if (is_full)
-        stream_tells_entries(estimate, &stream,
-                             (struct range){ first, most > 0 && most < count ? most : count });
+        stream_cost_entries(estimate, &stream,
+                            (struct range){ first, most > 0 && most < count ? most : count });
 }
 
 static bool xpending_is_valid(const struct kv_op *op)
@@ -498,7 +498,7 @@ OP_DEFINE(XPENDING, LEVEL(4), ACL(OP_READS), .name = "xpending", .types = OP_TYP
 
 static bool xinfo_is_valid(const struct kv_op *op)
 {
-    return (op->numbers[0] >= KV_INFO_CONSUMERS) == (op->count == 2) &&
+    return (op->numbers[0] >= XINFO_CONSUMERS) == (op->count == 2) &&
            STREAM_ARGUMENTS(op, STREAM_ANY, STREAM_GROUP_NAME);
 }
 

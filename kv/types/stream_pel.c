@@ -99,11 +99,11 @@ struct stream_id pending_id(const struct element *element)
     return (struct stream_id){ numbers[1], numbers[2] };
 }
 
-struct stream_id pending_at(const struct stream *stream, uint64_t place)
+struct stream_id pending_at(const struct stream *stream, uint64_t rank)
 {
     struct element element;
 
-    collection_at(&stream->opened.elements, (uint32_t)place, &element);
+    collection_at(&stream->opened.elements, (uint32_t)rank, &element);
     return pending_id(&element);
 }
 

@@ -57,7 +57,7 @@ uint32_t pending_before(const struct stream *stream, enum stream_part part, uint
 uint32_t pending_up_to(const struct stream *stream, enum stream_part part, uint64_t owner,
                        const struct stream_id *id);
 struct stream_id pending_id(const struct element *element);
-struct stream_id pending_at(const struct stream *stream, uint64_t place);
+struct stream_id pending_at(const struct stream *stream, uint64_t rank);
 
 bool pending_find(const struct stream *stream, const struct group *group,
                   const struct stream_id *id, struct pending *pending);

@@ -62,7 +62,7 @@ static uint32_t given(const struct op_context *ctx, const struct stream *stream,
     return least;
 }
 
-static void tell_news(struct kv *kv, const struct op_context *ctx, struct reading *reading)
+static void reply_news(struct kv *kv, const struct op_context *ctx, struct reading *reading)
 {
     const struct pending pending = { reading->consumer.number, stream_now(kv, ctx), 1 };
     struct stream *stream = &reading->stream;
@@ -73,8 +73,8 @@ static void tell_news(struct kv *kv, const struct op_context *ctx, struct readin
 
     op_reply_array(ctx, count);
     for (uint32_t i = 0; i < count; i++) {
-        const uint32_t place = collection_count(&stream->opened.elements) - news + i;
-        collection_at(&stream->opened.elements, place, &entry);
+        const uint32_t rank = collection_count(&stream->opened.elements) - news + i;
+        collection_at(&stream->opened.elements, rank, &entry);
         const struct stream_id id = stream_id_of(&entry);
         stream_reply_entry(ctx, stream, &(struct stream_names){ 0 }, &entry);
         group_note_read(stream, &reading->group, &id);
@@ -87,7 +87,7 @@ static void tell_news(struct kv *kv, const struct op_context *ctx, struct readin
 }
 
 /* Delivers the entries in the consumer's PEL after an id once more. */
-static void tell_again(struct kv *kv, const struct op_context *ctx, struct reading *reading)
+static void reply_again(struct kv *kv, const struct op_context *ctx, struct reading *reading)
 {
     const uint64_t consumer = reading->consumer.number;
     struct stream *stream = &reading->stream;
@@ -118,20 +118,20 @@ static void tell_again(struct kv *kv, const struct op_context *ctx, struct readi
 
 /* Reads one stream for the consumer. `is_sent`: the header of the reply has counted this stream. */
 static void read_group(struct kv *kv, const struct op_context *ctx, struct reading *reading,
-                       bool is_told)
+                       bool is_sent)
 {
     struct stream *stream = &reading->stream;
 
     (void)consumer_take(kv, ctx, stream, &reading->group, &reading->consumer_name,
                         &reading->consumer);
     reading->consumer.seen_ms = stream_now(kv, ctx);
-    if (is_told) {
+    if (is_sent) {
         op_reply(ctx, &(struct kv_reply){ KV_REPLY_STREAM, .number = 2 });
         op_reply_bytes(ctx, reading->key.bytes, reading->key.size);
         if (reading->after.size > 0)
-            tell_again(kv, ctx, reading);
+            reply_again(kv, ctx, reading);
         else
-            tell_news(kv, ctx, reading);
+            reply_news(kv, ctx, reading);
     }
     consumer_set(kv, stream, &reading->group, &reading->consumer_name, &reading->consumer);
     op_end_change(kv, &stream->opened);
@@ -151,7 +151,7 @@ static uint64_t count_given(const struct op_context *ctx, const struct reading *
 static void xreadgroup(struct kv *kv, const struct op_context *ctx)
 {
     const uint32_t count = ctx->op->count / 4;
-    uint8_t *are_told = op_scratch(kv, count);
+    uint8_t *are_sent = op_scratch(kv, count);
     bool has_group = true, has_all = true;
     struct reading reading;
     uint64_t entries = 0;
@@ -160,9 +160,9 @@ static void xreadgroup(struct kv *kv, const struct op_context *ctx)
 
     for (uint32_t i = 0; next_reading(kv, ctx, &at, &reading, &has_group); i++) {
         has_all = has_all && has_group;
-        are_told[i] = has_group && (reading.after.size > 0 || reading.news > 0);
-        told += are_told[i];
-        entries += are_told[i] ? count_given(ctx, &reading) : 0;
+        are_sent[i] = has_group && (reading.after.size > 0 || reading.news > 0);
+        told += are_sent[i];
+        entries += are_sent[i] ? count_given(ctx, &reading) : 0;
     }
     if (!has_all)
         op_reply_error(ctx, KV_NO_GROUP);
@@ -173,13 +173,13 @@ static void xreadgroup(struct kv *kv, const struct op_context *ctx)
     else
         op_reply(ctx, &(struct kv_reply){ KV_REPLY_STREAMS, .number = told });
     if (has_all && count == 1) { /* the only stream is still open */
-        read_group(kv, ctx, &reading, are_told[0] != 0);
+        read_group(kv, ctx, &reading, are_sent[0] != 0);
     } else if (has_all) {
         at = 0;
         for (uint32_t i = 0; next_reading(kv, ctx, &at, &reading, &has_group); i++)
-            read_group(kv, ctx, &reading, are_told[i] != 0);
+            read_group(kv, ctx, &reading, are_sent[i] != 0);
     }
-    op_scratch_release(kv, are_told, count);
+    op_scratch_release(kv, are_sent, count);
 }
 
 /* -- XACK -------------------------------------------------------------------------------------- */
@@ -360,18 +360,18 @@ static void xautoclaim(struct kv *kv, const struct op_context *ctx)
     const struct stream_id first = stream_read_id(&arguments[3]);
     const struct range pending = part_of(&claim.stream, STREAM_PENDING, claim.group.number);
     uint64_t end = pending.from + pending.size;
-    uint64_t place = pending_before(&claim.stream, STREAM_PENDING, claim.group.number, &first);
+    uint64_t rank = pending_before(&claim.stream, STREAM_PENDING, claim.group.number, &first);
     reserve_ids(kv, &claim, (uint32_t)(most < pending.size ? most : pending.size));
     for (uint64_t looks = LOOKS * (uint64_t)claim.room;
-         looks > 0 && place < end && claim.claimed + claim.gone < claim.room; looks--) {
-        const struct stream_id id = pending_at(&claim.stream, place);
+         looks > 0 && rank < end && claim.claimed + claim.gone < claim.room; looks--) {
+        const struct stream_id id = pending_at(&claim.stream, rank);
         const uint32_t gone = claim.gone;
         claim_entry(kv, ctx, &claim, &id);
         end -= claim.gone - gone;
-        place += claim.gone == gone;
+        rank += claim.gone == gone;
     }
-    if (place < end)
-        next = pending_at(&claim.stream, place);
+    if (rank < end)
+        next = pending_at(&claim.stream, rank);
     op_reply_array(ctx, 3);
     stream_reply_id(ctx, &next);
     end_claim(kv, ctx, &claim);
@@ -393,15 +393,15 @@ static void touches(const struct estimate *estimate)
 /* Counts that the op delivers so many entries that are new to the consumer. */
 static void gives(const struct estimate *estimate, uint64_t entries)
 {
-    estimate->cost->given += entries;
+    estimate->cost->pel_entries += entries;
     touches(estimate);
 }
 
 /* Counts the memory for so many new PEL entries. */
 static void adds_pending(const struct estimate *estimate, uint64_t entries)
 {
-    estimate->cost->pending += entries * KV_PENDING_BYTES;
-    estimate->cost->added += entries * KV_PENDING_BYTES;
+    estimate->cost->pel_bytes += entries * KV_PEL_ENTRY_BYTES;
+    estimate->cost->page_bytes += entries * KV_PEL_ENTRY_BYTES;
 }
 
 /* Counts the memory for a consumer that the op creates by naming it. Its name is stored twice. */
@@ -412,22 +412,23 @@ static void adds_consumer(const struct estimate *estimate, const struct stream *
     struct group group;
 
     if (group_find(stream, group_name, &group) && !consumer_find(stream, &group, name, &consumer))
-        adds_pending(estimate, 1 + 3 * name->size / KV_PENDING_BYTES);
+        adds_pending(estimate, 1 + 3 * name->size / KV_PEL_ENTRY_BYTES);
 }
 
 /* The size of a reply with up to `most` of the `count` PEL entries from rank `from` on. A deleted
  * entry takes only its id. */
-static uint64_t told_by_pending(const struct stream *stream, uint64_t from, uint64_t count,
-                                uint64_t most)
+static uint64_t reply_bytes_of_pending(const struct stream *stream, uint64_t from, uint64_t count,
+                                       uint64_t most)
 {
     uint64_t told = 0, longest = 0;
 
     for (uint64_t i = 0; i < count; i++) {
         const struct stream_id id = pending_at(stream, from + i);
         struct element entry;
-        const uint64_t one = stream_find_entry(stream, &id, &entry)
-                                 ? stream_told(stream, &(struct stream_names){ 0 }, &entry)
-                                 : 0;
+        const uint64_t one =
+            stream_find_entry(stream, &id, &entry)
+                ? stream_entry_reply_bytes(stream, &(struct stream_names){ 0 }, &entry)
+                : 0;
         told += one;
         longest = one > longest ? one : longest;
     }
@@ -448,8 +449,8 @@ static void cost_news(const struct estimate *estimate, const struct op_context *
     const uint64_t most = ctx->op->numbers[0] > 0 ? (uint64_t)ctx->op->numbers[0] : NEWS_MAX;
     uint64_t count = may_read ? given(ctx, stream, from, end - from) : 0;
 
-    stream_tells_entries(estimate, stream, (struct range){ from, count });
-    count += estimate->in_flight.collection / OP_WEIGHT_BYTES;
+    stream_cost_entries(estimate, stream, (struct range){ from, count });
+    count += estimate->in_flight.moved_weight / OP_WEIGHT_BYTES;
     count = count < most ? count : most;
     gives(estimate, count);
     if (!op_has(ctx, XREADGROUP_NOACK))
@@ -473,18 +474,18 @@ static void cost_again(const struct estimate *estimate, const struct op_context 
         const struct range owned = part_of(stream, STREAM_OWNED, consumer);
         const uint32_t from = pending_up_to(stream, STREAM_OWNED, consumer, &after);
         count = at_most(ctx, owned.from + owned.size - from);
-        told = told_by_pending(stream, from, count, count);
+        told = reply_bytes_of_pending(stream, from, count, count);
     }
-    if (estimate->in_flight.given > 0) {
+    if (estimate->in_flight.pel_entries > 0) {
         const uint64_t end = collection_count(&stream->opened.elements);
         const uint64_t left = end - stream_up_to_id(stream, &after);
         const uint64_t news = has_group ? group_news(stream, &reading->group) : left;
-        more.size =
-            at_most(ctx, estimate->in_flight.given < left ? estimate->in_flight.given : left);
+        more.size = at_most(
+            ctx, estimate->in_flight.pel_entries < left ? estimate->in_flight.pel_entries : left);
         more.from = end - (news < more.size ? more.size : news < left ? news : left);
     }
-    stream_tells_entries(estimate, stream, more);
-    estimate->cost->told += told;
+    stream_cost_entries(estimate, stream, more);
+    estimate->cost->reply_bytes += told;
     touches(estimate);
 }
 
@@ -498,7 +499,7 @@ static void xreadgroup_cost(const struct estimate *estimate)
     while (!cost_is_too_long(estimate, 0) &&
            next_reading(estimate->kv, &ctx, &at, &reading, &has_group)) {
         estimate->cost->work += has_group ? count_given(&ctx, &reading) * WORK_CHANGE : 0;
-        estimate->cost->told += reading.key.size + OP_REPLY_BYTES;
+        estimate->cost->reply_bytes += reading.key.size + OP_REPLY_BYTES;
         adds_consumer(estimate, &reading.stream, &reading.group_name, &reading.consumer_name);
         if (reading.after.size > 0)
             cost_again(estimate, &ctx, &reading, has_group);
@@ -521,15 +522,15 @@ static void cost_claim_idle(const struct estimate *estimate, const struct stream
         const uint32_t from = stream_before_id(stream, &first);
         const uint64_t left = collection_count(&stream->opened.elements) - from;
         claimed = most < left ? most : left;
-        stream_tells_entries(estimate, stream, (struct range){ from, claimed });
+        stream_cost_entries(estimate, stream, (struct range){ from, claimed });
     }
     if (group_find(stream, &arguments[1], &group)) {
         const struct range pending = part_of(stream, STREAM_PENDING, group.number);
         const uint64_t from = pending_before(stream, STREAM_PENDING, group.number, &first);
         const uint64_t left = pending.from + pending.size - from;
         const uint64_t count = most < left / LOOKS ? most * LOOKS : left;
-        const uint64_t told = told_by_pending(stream, from, count, most);
-        estimate->cost->told += told;
+        const uint64_t told = reply_bytes_of_pending(stream, from, count, most);
+        estimate->cost->reply_bytes += told;
         estimate->cost->work = work_to_claim(estimate->op, stream, &group);
         if (claimed < count)
             claimed = most < count ? most : count;
@@ -559,10 +560,10 @@ static void xclaim_cost(const struct estimate *estimate)
             continue;
         const struct stream_id id = stream_read_id(&argument);
         if (!cost_is_too_long(estimate, told) && stream_find_entry(&stream, &id, &entry))
-            told += stream_told(&stream, &(struct stream_names){ 0 }, &entry);
+            told += stream_entry_reply_bytes(&stream, &(struct stream_names){ 0 }, &entry);
         gives(estimate, 1);
     }
-    stream_tells(estimate, told + estimate->op->arguments_size);
+    stream_cost_reply(estimate, told + estimate->op->arguments_size);
 }
 
 static bool xreadgroup_is_valid(const struct kv_op *op)

@@ -73,8 +73,8 @@ uint64_t stream_bytes(const struct stream *stream, struct range range)
 }
 
 /* The size of a reply with these entries. It stops counting once the reply would be refused. */
-static uint64_t told_by(const struct estimate *estimate, const struct stream *stream,
-                        struct range range)
+static uint64_t reply_bytes_of(const struct estimate *estimate, const struct stream *stream,
+                               struct range range)
 {
     const uint64_t bytes = stream_bytes(stream, range);
     struct stream_names names = { 0 };
@@ -89,22 +89,22 @@ static uint64_t told_by(const struct estimate *estimate, const struct stream *st
     collection_walk(&walk, &stream->opened.elements, (uint32_t)range.from, (uint32_t)range.size,
                     false);
     while (!cost_is_too_long(estimate, told) && collection_next(&walk, &entry))
-        told += stream_told(stream, &names, &entry);
+        told += stream_entry_reply_bytes(stream, &names, &entry);
     return told;
 }
 
-void stream_tells(const struct estimate *estimate, uint64_t told)
+void stream_cost_reply(const struct estimate *estimate, uint64_t told)
 {
-    estimate->cost->told += told + cost_unknown(estimate) + HEADS_MIN;
+    estimate->cost->reply_bytes += told + cost_unknown(estimate) + HEADS_MIN;
 }
 
-void stream_tells_entries(const struct estimate *estimate, const struct stream *stream,
-                          struct range wanted)
+void stream_cost_entries(const struct estimate *estimate, const struct stream *stream,
+                         struct range wanted)
 {
     const uint32_t first = estimate->in_flight.longest > 0 ? stream_first(stream) : 0;
     const struct range all = { first, collection_count(&stream->opened.elements) - first };
     const bool may_move =
         estimate->in_flight.longest > 0 && stream_bytes(stream, all) <= SURELY_SHORT;
 
-    stream_tells(estimate, told_by(estimate, stream, may_move ? all : wanted));
+    stream_cost_reply(estimate, reply_bytes_of(estimate, stream, may_move ? all : wanted));
 }

@@ -161,11 +161,11 @@ struct stream_id stream_id_of(const struct element *entry)
     return (struct stream_id){ id[0], id[1] };
 }
 
-struct stream_id stream_id_at(const struct stream *stream, uint32_t place)
+struct stream_id stream_id_at(const struct stream *stream, uint32_t rank)
 {
     struct element entry;
 
-    collection_at(&stream->opened.elements, place, &entry);
+    collection_at(&stream->opened.elements, rank, &entry);
     return stream_id_of(&entry);
 }
 

@@ -74,7 +74,7 @@ uint32_t stream_first(const struct stream *stream);
 uint32_t stream_entries(const struct stream *stream);
 struct stream_id stream_id_of(const struct element *entry);
 /* The id of the entry at this rank. */
-struct stream_id stream_id_at(const struct stream *stream, uint32_t place);
+struct stream_id stream_id_at(const struct stream *stream, uint32_t rank);
 bool stream_find_entry(const struct stream *stream, const struct stream_id *id,
                        struct element *entry);
 /* The highest id that the stream has ever had, or that XSETID has set. */

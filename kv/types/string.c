@@ -48,7 +48,7 @@ static void set_cost(const struct estimate *estimate)
     size_t offset = 0;
 
     while (kv_op_next(op, &offset, &key) && kv_op_next(op, &offset, &value)) {
-        estimate->cost->grown += (uint64_t)key.size + value.size + COST_ITEM_BYTES;
+        estimate->cost->memory_bytes += (uint64_t)key.size + value.size + COST_ITEM_BYTES;
         cost_writes_value(estimate, value.size);
         cost_replies(estimate, (op->options & SET_GET) != 0 ? cost_value_size(estimate, &key) : 0);
     }
@@ -218,7 +218,7 @@ OP_DEFINE(SETRANGE, LEVEL(3), ACL(OP_WRITES), .name = "setrange", .types = OP_TY
 /* -- Reading ----------------------------------------------------------------------------------- */
 
 /* Replies with the key's string, or with null if it is missing or has another type. */
-static void tell_value(const struct op_context *ctx, bool is_there, const struct found *found)
+static void reply_value(const struct op_context *ctx, bool is_there, const struct found *found)
 {
     if (is_there && found->item.type == KV_TYPE_STRING)
         op_reply_value(ctx, &found->item);
@@ -231,7 +231,7 @@ static void get(const struct kv *kv, const struct op_context *ctx)
     struct found found;
 
     bool is_there = op_find_first(kv, ctx, &found);
-    tell_value(ctx, is_there, &found);
+    reply_value(ctx, is_there, &found);
 }
 
 static void get_cost(const struct estimate *estimate)
@@ -253,7 +253,7 @@ static void mget(const struct kv *kv, const struct op_context *ctx)
     op_reply_array(ctx, ctx->op->count);
     while (op_next_key(kv, ctx->op, 1, &keys, &key)) {
         bool is_there = op_find(kv, &key, &found);
-        tell_value(ctx, is_there, &found);
+        reply_value(ctx, is_there, &found);
     }
 }
 
@@ -337,7 +337,7 @@ static void incrby(struct kv *kv, const struct op_context *ctx)
 /* INCRBY writes only short values: a long one is no number, and stays unchanged. */
 static void incrby_cost(const struct estimate *estimate)
 {
-    estimate->cost->grown += estimate->key.size + COST_ITEM_BYTES + DECIMAL_PRINTED_MAX;
+    estimate->cost->memory_bytes += estimate->key.size + COST_ITEM_BYTES + DECIMAL_PRINTED_MAX;
     cost_writes_value(estimate, DECIMAL_PRINTED_MAX);
     cost_replies(estimate, DECIMAL_PRINTED_MAX);
 }

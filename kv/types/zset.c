@@ -11,8 +11,8 @@ static bool is_score(const struct kv_argument *argument)
     return argument->size >= 8 && op_read_score(argument) == op_read_score(argument); /* no NaN */
 }
 
-static void tell_pair(const struct op_context *ctx, const struct element *member,
-                      enum kv_reply_type type)
+static void reply_pair(const struct op_context *ctx, const struct element *member,
+                       enum kv_reply_type type)
 {
     if (type != KV_REPLY_OK)
         op_reply(ctx, &(struct kv_reply){ type, .number = 2 });
@@ -216,8 +216,8 @@ OP_DEFINE(ZCOUNT, LEVEL(4), ACL(OP_READS), .name = "zcount", .types = OP_TYPE_ZS
           .is_valid = range_is_valid, .read = zcount, .cost = cost_small);
 
 /* Replies with the members at these ranks, and with their scores for WITHSCORES. */
-static void tell_members(const struct op_context *ctx, const struct collection *set,
-                         struct range range)
+static void reply_members(const struct op_context *ctx, const struct collection *set,
+                          struct range range)
 {
     const bool with_scores = op_has(ctx, KV_WITH_VALUES);
     struct element member;
@@ -229,14 +229,14 @@ static void tell_members(const struct op_context *ctx, const struct collection *
                     op_has(ctx, ZRANGE_REV));
     while (collection_next(&walk, &member))
         if (with_scores)
-            tell_pair(ctx, &member, KV_REPLY_PAIR);
+            reply_pair(ctx, &member, KV_REPLY_PAIR);
         else
             element_reply_name(ctx, &member);
 }
 
 static void reply_whole(const struct op_context *ctx, const struct collection *set)
 {
-    tell_members(ctx, set, (struct range){ 0, collection_count(set) });
+    reply_members(ctx, set, (struct range){ 0, collection_count(set) });
 }
 
 static void zrange(const struct kv *kv, const struct op_context *ctx)
@@ -244,14 +244,14 @@ static void zrange(const struct kv *kv, const struct op_context *ctx)
     struct opened set;
 
     op_open(kv, ctx, &set);
-    tell_members(ctx, &set.elements, ranks_of_range(ctx, &set.elements));
+    reply_members(ctx, &set.elements, ranks_of_range(ctx, &set.elements));
 }
 
 /* The size of a reply with the op's range of this key. Writes in flight shift ranks. But a member gets
  * between two scores only by a write that names it, so twice the growth of those writes covers that. */
 static uint64_t range_reply_bytes(const struct estimate *estimate, const struct kv_argument *key)
 {
-    const uint64_t grown = estimate->in_flight.grown;
+    const uint64_t grown = estimate->in_flight.memory_bytes;
     struct kv_op op = *estimate->op;
     const struct op_context ctx = { .op = &op, .def = estimate->def };
     struct opened set;
@@ -343,7 +343,7 @@ static bool copy_range(const struct kv *kv, const struct op_context *ctx, uint32
     collection_walk(&walk, &set.elements, from, (uint32_t)range.size, false);
     while (collection_next(&walk, &member))
         set_builder_add(&members, &member);
-    set_builder_end(&members, KV_TAKE_SUM, result);
+    set_builder_end(&members, AGGREGATE_SUM, result);
     return true;
 }
 
@@ -428,7 +428,7 @@ static void pop(struct kv *kv, const struct op_context *ctx, struct opened *set,
     collection_walk(&walk, &set->elements, (uint32_t)range.from, (uint32_t)range.size,
                     op_has(ctx, ZPOP_MAX));
     while (collection_next(&walk, &member))
-        tell_pair(ctx, &member, type);
+        reply_pair(ctx, &member, type);
     cut(kv, set, range);
 }
 
@@ -528,9 +528,9 @@ OP_DEFINE(ZCOMBINE, LEVEL(4), ACL(OP_READS), .name = "zunion", .types = OP_TYPE_
 static void zstore_notify(const struct kv *kv, const struct kv_op *op,
                           const struct kv_argument *key, uint64_t version)
 {
-    static const char *const names[] = { [KV_SETS_INTERSECT] = "zinterstore",
-                                         [KV_SETS_UNITE] = "zunionstore",
-                                         [KV_SETS_SUBTRACT] = "zdiffstore" };
+    static const char *const names[] = {
+        [SETS_INTER] = "zinterstore", [SETS_UNION] = "zunionstore", [SETS_DIFF] = "zdiffstore"
+    };
 
     notify_key(kv, KV_EVENT_ZSET, names[op->numbers[0]], key, version);
 }

@@ -253,7 +253,7 @@ struct kv_listener client_listener(struct client *client)
 {
     bool is_text = client->session == NULL && !client_is_forwarded(client);
 
-    return (struct kv_listener){ .tell = is_text ? collect : on_element, .context = client };
+    return (struct kv_listener){ .on_reply = is_text ? collect : on_element, .context = client };
 }
 
 void client_answer(struct client *client, const struct request *request, const struct reply *reply)

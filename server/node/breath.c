@@ -91,7 +91,7 @@ static const char *name_of(const struct kv_op *op)
         return "set";
     if (kv_op_is_multi(op))
         return "\"a transaction or script\"";
-    const char *name = kv_opcode_name(kv_opcode_place(op->opcode));
+    const char *name = kv_opcode_name(kv_opcode_index(op->opcode));
     return name != NULL ? name : "other";
 }
 

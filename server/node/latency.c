@@ -4,12 +4,12 @@
 
 #include "server/node/state.h"
 
-#define SCRIPTS KV_OPCODE_PLACES /* scripts, and transactions that contain scripts */
+#define SCRIPTS KV_OPCODE_INDEXES /* scripts, and transactions that contain scripts */
 
 uint8_t node_kind_of(const struct request *request)
 {
     if (request->type == REQUEST_OP)
-        return kv_opcode_place(request->op.opcode);
+        return kv_opcode_index(request->op.opcode);
     return request->type == REQUEST_SCRIPT ? SCRIPTS : 0;
 }
 
@@ -26,7 +26,7 @@ void node_time_request(struct node *node, uint8_t kind, uint64_t asked_ns)
 
 void node_sum_requests(const struct node *node, struct durations *writes, struct durations *reads)
 {
-    const int first_read = kv_opcode_place(KV_OP_GET);
+    const int first_read = kv_opcode_index(KV_OP_GET);
 
     for (int kind = 0; kind < NODE_KIND_COUNT; kind++) {
         bool is_read = kind >= first_read && kind != SCRIPTS;

@@ -16,7 +16,7 @@ struct node;
 
 /* Kinds of requests about keys, in any protocol: the place of an opcode (kv/op/op.h), or a script.
  * 0: another request, which is not timed. */
-#define NODE_KIND_COUNT (KV_OPCODE_PLACES + 1)
+#define NODE_KIND_COUNT (KV_OPCODE_INDEXES + 1)
 
 struct node_times {
     struct durations commit; /* as the leader: from the proposal of a batch to its commit */

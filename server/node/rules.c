@@ -4,7 +4,7 @@
 #include "server/client/auth/acl.h"
 #include "server/node/node.h"
 
-_Static_assert(NODE_RULE_MAX == KV_USER_RIGHTS_MAX, "a user may have one rule");
+_Static_assert(NODE_RULE_MAX == KV_USER_RULES_BYTES_MAX, "a user may have one rule");
 
 const char *node_check_user(const char *name)
 {

@@ -47,6 +47,6 @@ void answer_tell(const uint8_t *bytes, size_t size, const struct kv_listener *li
 
     for (size_t at = 0; at < size;) {
         at += answer_piece(bytes + at, size - at, &piece);
-        listener->tell(listener->context, &piece);
+        listener->on_reply(listener->context, &piece);
     }
 }

@@ -70,7 +70,7 @@ static void hear(void *context, const struct kv_reply *answer)
 static void carry_out(struct kv *kv, const struct kv_op *op)
 {
     struct tree tree = { 0 };
-    const struct kv_listener listener = { .tell = hear, .context = &tree };
+    const struct kv_listener listener = { .on_reply = hear, .context = &tree };
     struct kv_cost cost;
 
     kv_op_cost(kv, op, NULL, &cost);

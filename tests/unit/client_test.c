@@ -100,7 +100,7 @@ static bool answer_call(struct world *world, struct client *client, const struct
             answer.bytes = world->shared->bytes + 10;
     }
     if (!asked->noreply)
-        listener.tell(listener.context, &answer);
+        listener.on_reply(listener.context, &answer);
     return true;
 }
 
@@ -2784,7 +2784,7 @@ static void complete_with(const struct kv_reply *pieces, int count, const struct
     const struct kv_listener listener = client_listener(client);
 
     for (int i = 0; i < count; i++)
-        listener.tell(listener.context, &pieces[i]);
+        listener.on_reply(listener.context, &pieces[i]);
     world.pending_count--;
     client_complete(client, false, reply);
 }

@@ -54,7 +54,7 @@ static void clear(struct kv *kv)
 {
     int answers = 0;
     const struct kv_op op = { .opcode = KV_OP_FLUSHDB };
-    const struct kv_listener listener = { .tell = hear, .context = &answers };
+    const struct kv_listener listener = { .on_reply = hear, .context = &answers };
     ck_assert(kv_op_is_valid(&op));
     kv_op_apply(kv, &op, &listener);
     ck_assert_int_eq(answers, 1);
@@ -296,12 +296,12 @@ START_TEST(tables_that_are_given_back_later_are_counted)
     }
     ck_assert(kv_op_is_valid(&all));
     kv_op_cost(kv, &end, NULL, &cost);
-    ck_assert_uint_eq(cost.grown, 0); /* or a full store could not be cleared */
+    ck_assert_uint_eq(cost.memory_bytes, 0); /* or a full store could not be cleared */
     kv_op_cost(kv, &all, NULL, &cost);
     const uint64_t before = counting.bytes;
     kv_op_apply(kv, &all, NULL);
     ck_assert_uint_gt(counting.bytes - before, TIMES * 500000);
-    ck_assert_uint_le(counting.bytes - before, cost.grown);
+    ck_assert_uint_le(counting.bytes - before, cost.memory_bytes);
     free_all_cleared(kv, &counting);
     kv_free(kv);
 }

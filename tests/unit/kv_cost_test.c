@@ -22,11 +22,11 @@ static struct kv_cost run_after(const struct said *first, const struct said *sai
     }
     const struct kv_in_flight pending = {
         .longest = cost.longest,
-        .grown = cost.grown,
-        .given = cost.given,
+        .memory_bytes = cost.memory_bytes,
+        .pel_entries = cost.pel_entries,
         .element = cost.element,
-        .added = cost.added,
-        .collection = cost.collection,
+        .page_bytes = cost.page_bytes,
+        .moved_weight = cost.moved_weight,
     };
     op = make(said);
     kv_op_cost(kv, &op, &pending, &cost);
@@ -34,7 +34,8 @@ static struct kv_cost run_after(const struct said *first, const struct said *sai
         (void)run(first);
     const struct heard heard = run(said);
     ck_assert_msg(heard.first.type != KV_REPLY_ERROR, "%s fails", said->words);
-    ck_assert_msg(heard.size <= cost.told, "%s tells more than %" PRIu64, said->words, cost.told);
+    ck_assert_msg(heard.size <= cost.reply_bytes, "%s tells more than %" PRIu64, said->words,
+                  cost.reply_bytes);
     return cost;
 }
 
@@ -42,9 +43,10 @@ static void check_little(const struct said *first, const struct said *said)
 {
     const struct kv_cost cost = run_after(first, said);
 
-    ck_assert_msg(cost.told < LITTLE && cost.work < 8 * LONG_SIZE && cost.grown < LITTLE,
+    ck_assert_msg(cost.reply_bytes < LITTLE && cost.work < 8 * LONG_SIZE &&
+                      cost.memory_bytes < LITTLE,
                   "opcode %d, %s: tells %" PRIu64 ", works %" PRIu64 ", adds %" PRIu64,
-                  said->opcode, said->words, cost.told, cost.work, cost.grown);
+                  said->opcode, said->words, cost.reply_bytes, cost.work, cost.memory_bytes);
 }
 
 /* -- Long values elsewhere --------------------------------------------------------------------- */
@@ -103,7 +105,7 @@ static const struct said reaching[] = {
 START_TEST(a_pop_under_way_may_bring_a_long_element_to_the_end)
 {
     RUN(LPUSH, "l c *1000000 a");
-    ck_assert_uint_gt(run_after(SAID(LPOP, "l"), &reaching[_i]).told, LONG_SIZE);
+    ck_assert_uint_gt(run_after(SAID(LPOP, "l"), &reaching[_i]).reply_bytes, LONG_SIZE);
 }
 END_TEST
 
@@ -144,10 +146,10 @@ START_TEST(a_range_costs_what_it_has)
 END_TEST
 
 static const struct said with_few[] = {
-    ROW(SCOMBINE, "s few", { KV_SETS_INTERSECT }),
-    ROW(SCOMBINE, "few s", { KV_SETS_SUBTRACT }),
-    ROW(SSTORE, "d s few", { KV_SETS_INTERSECT }),
-    ROW(ZSTORE, "d '' z =1 few =1", { KV_SETS_INTERSECT }),
+    ROW(SCOMBINE, "s few", { SETS_INTER }),
+    ROW(SCOMBINE, "few s", { SETS_DIFF }),
+    ROW(SSTORE, "d s few", { SETS_INTER }),
+    ROW(ZSTORE, "d '' z =1 few =1", { SETS_INTER }),
     ROW(SINTERCARD, "s few"),
 };
 
@@ -173,15 +175,15 @@ END_TEST
 static const struct said bringing[] = {
     ROW(RENAME, "s t"),
     ROW(COPY, "s t"),
-    ROW(SSTORE, "t s", { KV_SETS_UNITE }),
+    ROW(SSTORE, "t s", { SETS_UNION }),
     ROW(SADD, "t {20000 m%"),
 };
 
 static const struct said copying[] = {
-    ROW(SSTORE, "d t t t2", { KV_SETS_UNITE }),
-    ROW(SSTORE, "d t none", { KV_SETS_SUBTRACT }),
-    ROW(ZSTORE, "d '' t =1 t =2", { KV_SETS_UNITE }),
-    ROW(ZSTORE, "d '' t =1 t =2", { KV_SETS_INTERSECT }),
+    ROW(SSTORE, "d t t t2", { SETS_UNION }),
+    ROW(SSTORE, "d t none", { SETS_DIFF }),
+    ROW(ZSTORE, "d '' t =1 t =2", { SETS_UNION }),
+    ROW(ZSTORE, "d '' t =1 t =2", { SETS_INTER }),
 };
 
 /* The bound also covers what a call needs only while it runs. */
@@ -195,16 +197,18 @@ START_TEST(a_copy_is_charged_for_what_comes_to_its_key)
     kv_op_cost(kv, &op, NULL, &before);
     op = make(&copying[_i % LENGTH_OF(copying)]);
     kv_op_cost(kv, &op,
-               &(struct kv_in_flight){ .added = before.added, .collection = before.collection },
+               &(struct kv_in_flight){ .page_bytes = before.page_bytes,
+                                       .moved_weight = before.moved_weight },
                &cost);
     (void)run(first);
     op = make(&copying[_i % LENGTH_OF(copying)]);
     kv_op_cost(kv, &op, NULL, &before);
     const uint64_t bytes = counting.bytes_max = counting.bytes;
     ck_assert_int_eq(run(&copying[_i % LENGTH_OF(copying)]).first.number, MEMBERS);
-    ck_assert_uint_le(counting.bytes_max - bytes, cost.grown);
-    ck_assert_uint_le(counting.bytes_max - bytes, before.grown + 2 * 65536); /* and two blocks */
-    ck_assert_uint_ge(counting.bytes_max - bytes, before.grown / 2);
+    ck_assert_uint_le(counting.bytes_max - bytes, cost.memory_bytes);
+    ck_assert_uint_le(counting.bytes_max - bytes,
+                      before.memory_bytes + 2 * 65536); /* and two blocks */
+    ck_assert_uint_ge(counting.bytes_max - bytes, before.memory_bytes / 2);
 }
 END_TEST
 
@@ -230,10 +234,10 @@ START_TEST(only_a_new_expiry_takes_memory)
     const struct said *expire = SAID(EXPIRE, "k", { 1000 }, KV_AT_FROM_NOW);
 
     RUN(SET, "k v");
-    ck_assert(exact_cost(expire).grown > 0 && exact_cost(expire).uses_reserve);
-    ck_assert_uint_eq(exact_cost(SAID(EXPIRE, "k", { 0 }, KV_AT_FROM_NOW)).grown, 0);
+    ck_assert(exact_cost(expire).memory_bytes > 0 && exact_cost(expire).uses_reserve);
+    ck_assert_uint_eq(exact_cost(SAID(EXPIRE, "k", { 0 }, KV_AT_FROM_NOW)).memory_bytes, 0);
     (void)run(expire);
-    ck_assert_uint_eq(exact_cost(expire).grown, 0);
+    ck_assert_uint_eq(exact_cost(expire).memory_bytes, 0);
 }
 END_TEST
 
@@ -278,7 +282,7 @@ bool __wrap_collection_remove(struct collection *collection, const struct kv_arg
 /* The stream x with the group g, which has read nothing. */
 static void fill_stream(void)
 {
-    RUN(XGROUP, "x g @0", { KV_GROUP_CREATE }, XGROUP_MKSTREAM);
+    RUN(XGROUP, "x g @0", { XGROUP_CREATE }, XGROUP_MKSTREAM);
     for (uint32_t i = 0; i < MEMBERS; i++)
         RUN(XADD, "x '' '' f v");
 }
@@ -296,11 +300,11 @@ START_TEST(pending_entries_of_a_consumer_go_in_runs)
     }
     RUN(COPY, "x y");
     removals = 0;
-    RUN(XGROUP, "x g gone", { KV_GROUP_DELETE_CONSUMER });
+    RUN(XGROUP, "x g gone", { XGROUP_DELCONSUMER });
     ck_assert_uint_eq(removals, LENGTH_OF(runs) + 3);
     ck_assert_int_eq(RUN(XPENDING, "x g @0 @99999", { MEMBERS }).first.number, 12);
     ck_assert_int_eq(RUN(XPENDING, "x g @0 @99999 stays", { MEMBERS }).first.number, 12);
-    ck_assert_int_eq(RUN(XGROUP, "y g gone", { KV_GROUP_DELETE_CONSUMER }).first.number, owned);
+    ck_assert_int_eq(RUN(XGROUP, "y g gone", { XGROUP_DELCONSUMER }).first.number, owned);
 }
 END_TEST
 
@@ -308,8 +312,8 @@ START_TEST(full_information_costs_what_its_count_allows)
 {
     fill_stream();
     RUN(XREADGROUP, "x '' g *1024", { MEMBERS });
-    check_all_little(SAID(XINFO, "x", { KV_INFO_FULL, 10 }), 1);
-    (void)run_after(NULL, SAID(XINFO, "x", { KV_INFO_FULL, 0 }));
+    check_all_little(SAID(XINFO, "x", { XINFO_FULL, 10 }), 1);
+    (void)run_after(NULL, SAID(XINFO, "x", { XINFO_FULL, 0 }));
 }
 END_TEST
 
@@ -332,13 +336,13 @@ START_TEST(a_group_that_is_set_back_has_entries_to_give)
     struct kv_cost cost;
 
     fill_stream();
-    RUN(XGROUP, "x g ''", { KV_GROUP_SET_ID });
+    RUN(XGROUP, "x g ''", { XGROUP_SETID });
     const struct kv_in_flight pending = {
-        .collection = exact_cost(SAID(XGROUP, "x g @0", { KV_GROUP_SET_ID })).collection
+        .moved_weight = exact_cost(SAID(XGROUP, "x g @0", { XGROUP_SETID })).moved_weight
     };
     const struct kv_op op = make(SAID(XREADGROUP, "x '' g me", { 5000 }));
     kv_op_cost(kv, &op, &pending, &cost);
-    ck_assert_uint_ge(cost.pending, 5000 * KV_PENDING_BYTES);
+    ck_assert_uint_ge(cost.pel_bytes, 5000 * KV_PEL_ENTRY_BYTES);
 }
 END_TEST
 

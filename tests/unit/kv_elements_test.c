@@ -484,10 +484,9 @@ START_TEST(sets_to_look_into_cost_work)
     static uint8_t bytes[8 * (OTHERS + 1)];
     struct counting counting = { .fill = 0xa5 };
     struct kv *kv = open_kv(&counting);
-    struct kv_op made = { .opcode = KV_OP_SCOMBINE,
-                          .numbers = { KV_SETS_SUBTRACT },
-                          .count = 1 + OTHERS,
-                          .arguments = bytes };
+    struct kv_op made = {
+        .opcode = KV_OP_SCOMBINE, .numbers = { SETS_DIFF }, .count = 1 + OTHERS, .arguments = bytes
+    };
     struct kv_cost cost;
     add_members(kv, 0, MEMBERS);
     for (uint32_t i = 0; i <= OTHERS; i++)

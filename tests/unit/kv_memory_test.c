@@ -129,7 +129,7 @@ START_TEST(copies_count_as_much_as_they_take_after_a_restart)
     ck_assert_uint_eq(alone.store_bytes, alone.memory_bytes);
     for (int i = 0; i < COPIES; i++) {
         const uint64_t before = stats_of(kv).store_bytes;
-        const uint64_t grown = run("COPY big copy%d", i).grown;
+        const uint64_t grown = run("COPY big copy%d", i).memory_bytes;
         ck_assert_uint_le(stats_of(kv).store_bytes, before + grown + (i == 0 ? 65536 : 1024));
     }
     const uint64_t counted = stats_of(kv).store_bytes, loaded = loaded_bytes();
@@ -182,7 +182,7 @@ START_TEST(a_copy_costs_what_its_source_is_by_then)
     add(KV_OP_SADD, "big", 10000, 100);
     run("1 SET k v");
     const uint64_t before = stats_of(kv).store_bytes;
-    const uint64_t grown = run("MULTI | %s", detours[_i]).grown;
+    const uint64_t grown = run("MULTI | %s", detours[_i]).memory_bytes;
     finish_background_work();
     ck_assert_uint_gt(stats_of(kv).store_bytes, before + 900000);
     ck_assert_uint_le(stats_of(kv).store_bytes, before + grown);
@@ -199,7 +199,7 @@ START_TEST(a_stored_sorted_set_costs_what_it_takes)
 {
     add(KV_OP_ZADD, "big", 200, ELEMENT_MAX);
     const uint64_t before = stats_of(kv).store_bytes;
-    const uint64_t grown = run("%s", sorted_stores[_i]).grown;
+    const uint64_t grown = run("%s", sorted_stores[_i]).memory_bytes;
     ck_assert_uint_gt(stats_of(kv).store_bytes, before + 2000000);
     ck_assert_uint_le(stats_of(kv).store_bytes, before + grown + 65536);
 }
@@ -209,10 +209,10 @@ START_TEST(a_longer_name_takes_from_the_reserve)
 {
     run("SET k v");
     const struct kv_cost longer = run("RENAME k longer");
-    ck_assert_uint_eq(longer.grown, strlen("longer") - strlen("k"));
+    ck_assert_uint_eq(longer.memory_bytes, strlen("longer") - strlen("k"));
     ck_assert(longer.uses_reserve);
-    ck_assert_uint_eq(run("RENAME longer k").grown, 0);
-    ck_assert_uint_eq(run("MOVE k k ; 1").grown, 0);
+    ck_assert_uint_eq(run("RENAME longer k").memory_bytes, 0);
+    ck_assert_uint_eq(run("MOVE k k ; 1").memory_bytes, 0);
 }
 END_TEST
 

@@ -71,7 +71,7 @@ static void say_range(struct heard *heard, uint32_t from, uint32_t to)
 }
 
 void naive_common(const struct kv_argument *a, const struct kv_argument *b, int64_t least,
-                  enum kv_common form, struct heard *heard)
+                  enum lcs_reply form, struct heard *heard)
 {
     const uint32_t columns = b->size + 1;
     uint32_t *lengths = (uint32_t *)calloc((a->size + 1) * columns, sizeof *lengths);
@@ -112,19 +112,19 @@ void naive_common(const struct kv_argument *a, const struct kv_argument *b, int6
         if (!is_complete)
             continue;
         if (a_to - a_from + 1 >= least) {
-            say_number(&matches, KV_REPLY_ARRAY, form == KV_COMMON_MATCHES ? 2 : 3);
+            say_number(&matches, KV_REPLY_ARRAY, form == LCS_MATCHES ? 2 : 3);
             say_range(&matches, a_from, a_to);
             say_range(&matches, b_from, b_to);
-            if (form == KV_COMMON_MATCHES_AND_SIZES)
+            if (form == LCS_MATCHES_AND_SIZES)
                 say_number(&matches, KV_REPLY_NUMBER, a_to - a_from + 1);
             count++;
         }
         a_from = a->size;
     }
 #undef LENGTH
-    if (form == KV_COMMON_BYTES) {
+    if (form == LCS_BYTES) {
         say_bytes(heard, result, length);
-    } else if (form == KV_COMMON_SIZE) {
+    } else if (form == LCS_SIZE) {
         say_number(heard, KV_REPLY_NUMBER, length);
     } else {
         say_number(heard, KV_REPLY_MAP, 2);

@@ -11,4 +11,4 @@ bool naive_change(const struct kv_field *field, int64_t was, int64_t *becomes);
 
 /* What KV_OP_LCS answers, if the values are short enough. */
 void naive_common(const struct kv_argument *a, const struct kv_argument *b, int64_t least,
-                  enum kv_common form, struct heard *heard);
+                  enum lcs_reply form, struct heard *heard);

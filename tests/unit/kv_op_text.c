@@ -318,5 +318,5 @@ static void tell(void *context, const struct kv_reply *answer)
 
 struct kv_listener told_listener(struct told *told)
 {
-    return (struct kv_listener){ .tell = tell, .context = told };
+    return (struct kv_listener){ .on_reply = tell, .context = told };
 }

@@ -53,7 +53,7 @@ START_TEST(a_draft_tells_what_will_be)
             calls[i] = any_call(&twin);
             kv_overlay_cost(overlay, &calls[i], &cost);
             kv_overlay_apply(overlay, &calls[i], &to_draft);
-            ck_assert_uint_le(drafted.size - before, cost.told);
+            ck_assert_uint_le(drafted.size - before, cost.reply_bytes);
         }
         kv_overlay_end(overlay);
         ck_assert_uint_eq(kv_digest(kv), digest);

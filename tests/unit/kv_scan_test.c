@@ -111,7 +111,7 @@ static void scan(int kv, int64_t count, const char *pattern)
         .numbers = { (int64_t)world.cursor, count },
         .arguments = bytes,
     };
-    struct kv_listener listener = { .tell = hear_scan };
+    struct kv_listener listener = { .on_reply = hear_scan };
     if (argument.size > 0) {
         op.count = 1;
         op.arguments_size = kv_argument_encode(&argument, bytes);
@@ -249,9 +249,9 @@ START_TEST(a_scan_is_charged_for_the_keys_that_it_wants)
     for (uint32_t i = 0; i < KEYS_MAX; i++)
         set(0, i, 0);
     struct kv_cost few = cost_of_scan(10), many = cost_of_scan(1000), all = cost_of_scan(INT64_MAX);
-    ck_assert_uint_gt(many.told, 10 * few.told);
+    ck_assert_uint_gt(many.reply_bytes, 10 * few.reply_bytes);
     ck_assert_uint_gt(many.work, 10 * few.work);
-    ck_assert_uint_lt(all.told, 2 * many.told); /* it gets a part */
+    ck_assert_uint_lt(all.reply_bytes, 2 * many.reply_bytes); /* it gets a part */
     ck_assert_uint_lt(all.work, 2 * many.work);
     end();
 }
@@ -290,7 +290,7 @@ START_TEST(a_pattern_that_takes_too_long_is_an_error)
     struct kv_argument argument = { pattern, sizeof(pattern) };
     for (int i = 0; i < 2; i++) {
         struct heard heard = { 0 };
-        struct kv_listener listener = { .tell = hear, .context = &heard };
+        struct kv_listener listener = { .on_reply = hear, .context = &heard };
         const struct kv_op op = {
             .opcode = opcodes[i],
             .numbers = { 0, opcodes[i] == KV_OP_SCAN ? 10 : 0 },
@@ -333,7 +333,7 @@ static void find_all(void)
         .arguments = star,
         .arguments_size = sizeof(star),
     };
-    struct kv_listener listener = { .tell = hear_key };
+    struct kv_listener listener = { .on_reply = hear_key };
     kv_ask(world.kv[0], &op, 0, &listener);
 }
 
@@ -364,7 +364,7 @@ END_TEST
 static void random_key(int64_t number)
 {
     const struct kv_op op = { .opcode = KV_OP_RANDOMKEY, .numbers = { number } };
-    struct kv_listener listener = { .tell = hear_key };
+    struct kv_listener listener = { .on_reply = hear_key };
     kv_ask(world.kv[0], &op, 0, &listener);
 }
 

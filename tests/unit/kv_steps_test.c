@@ -70,8 +70,8 @@ static void open_large(void)
     RUN(SADD, "S {30000 m%");
     RUN(HSET, "H {30000 m% v");
     RUN(ZADD, "Z {30000 =% m%");
-    RUN(XGROUP, "X g @0", { KV_GROUP_CREATE }, XGROUP_MKSTREAM);
-    RUN(XGROUP, "X many @0", { KV_GROUP_CREATE });
+    RUN(XGROUP, "X g @0", { XGROUP_CREATE }, XGROUP_MKSTREAM);
+    RUN(XGROUP, "X many @0", { XGROUP_CREATE });
     for (uint32_t i = 1; i <= 30000; i++) {
         (void)snprintf(words, sizeof words, "X @%u '' f v", i);
         RUN(XADD, words);
@@ -83,16 +83,16 @@ static void open_large(void)
 static const struct said rows[] = {
     ROW(MSET, "{30000 k% w"),
     ROW(DEL, "{30000 none%"),
-    ROW(BITOP, "d {100 b", { KV_COMBINE_XOR }),
+    ROW(BITOP, "d {100 b", { BITOP_XOR }),
     ROW(BITFIELD, "d2 {10000 ^%", .options = KV_IN_PARTS),
     ROW(HSET, "h {30000 n% v"),
     ROW(HDEL, "h {30000 m%"),
     ROW(SADD, "s {30000 n%"),
     ROW(SREM, "s {30000 m%"),
     ROW(SPOP, "s", { 7, 20000 }, KV_WITH_COUNT),
-    ROW(SSTORE, "d s S", { KV_SETS_UNITE }),
-    ROW(SSTORE, "d s S", { KV_SETS_INTERSECT }),
-    ROW(SSTORE, "d {30000 none", { KV_SETS_UNITE }),
+    ROW(SSTORE, "d s S", { SETS_UNION }),
+    ROW(SSTORE, "d s S", { SETS_INTER }),
+    ROW(SSTORE, "d {30000 none", { SETS_UNION }),
     ROW(LPUSH, "l {30000 n%"),
     ROW(PFADD, "log {30000 m%"),
     ROW(PFCOUNT, "{30000 none%"),
@@ -109,12 +109,12 @@ static const struct said rows[] = {
     ROW(ZMPOP, "{30000 none"),
     ROW(ZREMRANGE, "z '' ''", { 10, -500 }),
     ROW(ZRANGESTORE, "d z '' ''", { 0, -1 }),
-    ROW(ZSTORE, "d '' z =1 s =2", { KV_SETS_UNITE }),
-    ROW(ZSTORE, "d '' s =1", { KV_SETS_UNITE }), /* with equal scores */
+    ROW(ZSTORE, "d '' z =1 s =2", { SETS_UNION }),
+    ROW(ZSTORE, "d '' s =1", { SETS_UNION }), /* with equal scores */
     ROW(XTRIM, "x ''", { 10 }, XTRIM_MAXLEN),
     ROW(XDEL, "x {10000 @%"),
-    ROW(XGROUP, "x g me", { KV_GROUP_DELETE_CONSUMER }),
-    ROW(XGROUP, "x many ''", { KV_GROUP_DESTROY }),
+    ROW(XGROUP, "x g me", { XGROUP_DELCONSUMER }),
+    ROW(XGROUP, "x many ''", { XGROUP_DESTROY }),
     ROW(XREADGROUP, "x '' g me", { 10000 }),
     ROW(XREADGROUP, "x @0 g me"),
     ROW(XACK, "x g {10000 @%"),
@@ -134,7 +134,7 @@ static const struct said rows[] = {
     ROW(SMEMBERS, "s"),
     ROW(SRANDMEMBER, "s", { 7, 30000 }, KV_WITH_COUNT),
     ROW(SSCAN, "s", { 0, 30000 }),
-    ROW(SCOMBINE, "s S", { KV_SETS_SUBTRACT }),
+    ROW(SCOMBINE, "s S", { SETS_DIFF }),
     ROW(SINTERCARD, "s S"),
     ROW(LRANGE, "l", { 0, -1 }),
     ROW(LPOS, "l x", { 1, 0 }, KV_WITH_COUNT),
@@ -142,12 +142,12 @@ static const struct said rows[] = {
     ROW(ZRANGE, "z '' ''", { 0, -1 }, KV_WITH_VALUES),
     ROW(ZRANDMEMBER, "z", { 7, 30000 }, KV_WITH_COUNT),
     ROW(ZSCAN, "z", { 0, 30000 }),
-    ROW(ZCOMBINE, "z =1 s =1", { KV_SETS_INTERSECT }),
+    ROW(ZCOMBINE, "z =1 s =1", { SETS_INTER }),
     ROW(ZINTERCARD, "z s"),
     ROW(XRANGE, "x @0 @99999", { -1 }),
     ROW(XREAD, "{10000 x @29999"),
-    ROW(XINFO, "x", { KV_INFO_FULL, 0 }),
-    ROW(XINFO, "x many", { KV_INFO_CONSUMERS }),
+    ROW(XINFO, "x", { XINFO_FULL, 0 }),
+    ROW(XINFO, "x many", { XINFO_CONSUMERS }),
     ROW(XPENDING, "x many"),
     ROW(XPENDING, "x g @0 @99999", { 1, 99999 }),
 };
@@ -172,15 +172,15 @@ static const enum kv_opcode short_ones[] = {
 
 START_TEST(no_opcode_is_forgotten)
 {
-    bool is_named[KV_OPCODE_PLACES] = { true };
+    bool is_named[KV_OPCODE_INDEXES] = { true };
 
-    is_named[kv_opcode_place(KV_OP_MULTI)] = true; /* see below */
+    is_named[kv_opcode_index(KV_OP_MULTI)] = true; /* see below */
     for (int i = 0; i < LENGTH_OF(rows); i++)
-        is_named[kv_opcode_place(rows[i].opcode)] = true;
+        is_named[kv_opcode_index(rows[i].opcode)] = true;
     for (int i = 0; i < LENGTH_OF(short_ones); i++)
-        is_named[kv_opcode_place(short_ones[i])] = true;
+        is_named[kv_opcode_index(short_ones[i])] = true;
     for (uint32_t opcode = 0; opcode < 2 * KV_OP_GET; opcode++)
-        ck_assert_msg(is_named[kv_opcode_place(opcode)], "opcode %u has no row", opcode);
+        ck_assert_msg(is_named[kv_opcode_index(opcode)], "opcode %u has no row", opcode);
 }
 END_TEST
 

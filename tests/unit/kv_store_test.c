@@ -454,11 +454,12 @@ START_TEST(a_value_that_may_have_gone_is_counted_anew)
     kv_op_add(&rename, (const uint8_t *)"l", 1);
     kv_op_apply(kv, &last_bit, NULL);
     kv_op_cost(kv, &last_bit, NULL, &cost);
-    ck_assert_uint_lt(cost.grown, SIZE);
+    ck_assert_uint_lt(cost.memory_bytes, SIZE);
     kv_op_cost(kv, &rename, NULL, &cost);
-    const struct kv_in_flight pending = { cost.longest, cost.takes, .grown = cost.grown };
+    const struct kv_in_flight pending = { cost.longest, cost.takes,
+                                          .memory_bytes = cost.memory_bytes };
     kv_op_cost(kv, &last_bit, &pending, &cost);
-    ck_assert_uint_ge(cost.grown, SIZE);
+    ck_assert_uint_ge(cost.memory_bytes, SIZE);
     kv_free(kv);
 }
 END_TEST

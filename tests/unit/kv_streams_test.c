@@ -157,7 +157,7 @@ static enum kv_reply_type read_group(struct kv *kv, const struct kv_argument *af
     const struct kv_op made = make(KV_OP_XREADGROUP, arguments, 4, (int64_t[]){ 0, 0 });
     enum kv_reply_type first = KV_REPLY_OK;
 
-    kv_op_apply(kv, &made, &(struct kv_listener){ .tell = note_first, .context = &first });
+    kv_op_apply(kv, &made, &(struct kv_listener){ .on_reply = note_first, .context = &first });
     return first;
 }
 
@@ -172,10 +172,10 @@ static void keep_number(void *context, const struct kv_reply *answer)
 static int64_t count_unread(const struct kv *kv, const struct kv_argument *group)
 {
     const struct kv_argument arguments[] = { BYTES("jobs"), *group };
-    const struct kv_op made = make(KV_OP_XINFO, arguments, 2, (int64_t[]){ KV_INFO_UNREAD, 0 });
+    const struct kv_op made = make(KV_OP_XINFO, arguments, 2, (int64_t[]){ XINFO_UNREAD, 0 });
     int64_t number = 0;
 
-    kv_ask(kv, &made, 0, &(struct kv_listener){ .tell = keep_number, .context = &number });
+    kv_ask(kv, &made, 0, &(struct kv_listener){ .on_reply = keep_number, .context = &number });
     return number;
 }
 
@@ -236,7 +236,8 @@ START_TEST(a_backlog_is_given_in_parts)
         uint32_t count = 0;
         kv_op_cost(kv, &made, NULL, &cost);
         ck_assert_uint_le(cost.work, 32u << 20);
-        kv_op_apply(kv, &made, &(struct kv_listener){ .tell = count_entries, .context = &count });
+        kv_op_apply(kv, &made,
+                    &(struct kv_listener){ .on_reply = count_entries, .context = &count });
         ck_assert_uint_eq(count, backlogs[_i].given[i]);
     }
     kv_free(kv);
@@ -276,13 +277,13 @@ static const struct part {
       { 0, 10 },
       40000,
       UINT64_MAX },
-    { "XINFO GROUPS", KV_OP_XINFO, 1, { BYTES("jobs") }, { KV_INFO_GROUPS, 0 }, 10000, 10000 },
+    { "XINFO GROUPS", KV_OP_XINFO, 1, { BYTES("jobs") }, { XINFO_GROUPS, 0 }, 10000, 10000 },
     { "XPENDING", KV_OP_XPENDING, 2, { GROUP }, { 0, 0 }, 600000, 600000 },
     { "XGROUP DELCONSUMER",
       KV_OP_XGROUP,
       3,
       { GROUP, BYTES("other") },
-      { KV_GROUP_DELETE_CONSUMER, 0 },
+      { XGROUP_DELCONSUMER, 0 },
       1000,
       50000 },
 };
@@ -313,8 +314,9 @@ START_TEST(a_part_of_a_stream_costs_no_more_than_that)
         const struct kv_in_flight pending = { .longest = i % 2 * sizeof value };
         made = make(part->opcode, part->arguments, part->count, part->numbers);
         kv_op_cost(kv, &made, &pending, &cost);
-        ck_assert_msg(cost.told <= part->told_max && cost.work <= part->work_max,
-                      "%s tells %" PRIu64 " and works %" PRIu64, part->what, cost.told, cost.work);
+        ck_assert_msg(cost.reply_bytes <= part->told_max && cost.work <= part->work_max,
+                      "%s tells %" PRIu64 " and works %" PRIu64, part->what, cost.reply_bytes,
+                      cost.work);
     }
     kv_free(kv);
 }
@@ -323,7 +325,7 @@ END_TEST
 /* Or the readers of a queue would not fit the batch that has their jobs. */
 START_TEST(entries_under_way_are_no_work_for_each_reader)
 {
-    const struct kv_in_flight pending = { .longest = 704, .grown = 1000000, .element = 800 };
+    const struct kv_in_flight pending = { .longest = 704, .memory_bytes = 1000000, .element = 800 };
     const struct kv_argument arguments[] = { BYTES("jobs"), BYTES(""), BYTES("workers"),
                                              BYTES("me") };
     struct counting counting = { .fill = 0xa5 };
@@ -334,7 +336,7 @@ START_TEST(entries_under_way_are_no_work_for_each_reader)
     for (uint32_t i = 0; i < 100; i++) {
         const struct kv_op made = make(KV_OP_XREADGROUP, arguments, 4, (int64_t[]){ 1, 0 });
         kv_op_cost(kv, &made, &pending, &cost);
-        ck_assert_uint_ge(cost.told, pending.grown);
+        ck_assert_uint_ge(cost.reply_bytes, pending.memory_bytes);
         ck_assert_uint_le(cost.work, 6000);
         op(kv, KV_OP_XADD,
            (struct kv_argument[]){ BYTES("jobs"), BYTES(""), BYTES(""), BYTES("f"), BYTES("v") }, 5,
@@ -364,14 +366,14 @@ START_TEST(consumers_take_no_more_memory_than_was_said)
         bytes_store(name, 4, i);
         const struct kv_op made =
             make(KV_OP_XGROUP, (struct kv_argument[]){ GROUP, { name, sizeof name } }, 3,
-                 (int64_t[]){ KV_GROUP_CREATE_CONSUMER, 0 });
+                 (int64_t[]){ XGROUP_CREATECONSUMER, 0 });
         struct kv_cost cost;
         if (i == 500) {
             before = counting.bytes;
             said = 0;
         }
         kv_op_cost(kv, &made, NULL, &cost);
-        said += cost.grown;
+        said += cost.memory_bytes;
         kv_op_apply(kv, &made, NULL);
     }
     ck_assert_uint_ge(counting.bytes - before, 500 * 2 * sizeof name);

@@ -171,10 +171,10 @@ static void add_from(const struct seen *seen, uint32_t first, uint32_t from,
     twin_read_list(twin_alive(seen->twin, key_at(seen, from)), KV_TYPE_SET, &list);
     for (uint32_t i = 0; i < list.count; i++) {
         bool belongs = true;
-        for (uint32_t key = first; key < seen->op->count && how != KV_SETS_UNITE; key++)
+        for (uint32_t key = first; key < seen->op->count && how != SETS_UNION; key++)
             if (key != from)
-                belongs = belongs && has_member(seen, key, &list.elements[i].name) ==
-                                         (how == KV_SETS_INTERSECT);
+                belongs =
+                    belongs && has_member(seen, key, &list.elements[i].name) == (how == SETS_INTER);
         if (belongs)
             (void)twin_put_element(seen->twin, &other, &list.elements[i]);
     }
@@ -187,13 +187,13 @@ static void combine(const struct seen *seen, uint32_t first, enum kv_set_combina
     twin_read_list(NULL, KV_TYPE_SET, &other);
     for (uint32_t key = first; key < seen->op->count; key++) {
         twin_read_list(twin_alive(seen->twin, key_at(seen, key)), KV_TYPE_SET, &list);
-        if (how == KV_SETS_UNITE)
+        if (how == SETS_UNION)
             add_from(seen, first, key, how);
-        else if (how == KV_SETS_INTERSECT && list.count < least)
+        else if (how == SETS_INTER && list.count < least)
             from = key;
         least = list.count < least ? list.count : least;
     }
-    if (how != KV_SETS_UNITE)
+    if (how != SETS_UNION)
         add_from(seen, first, from, how);
 }
 
@@ -279,7 +279,7 @@ bool twin_call_elements(struct seen *seen)
         combine(seen, 0, (enum kv_set_combination)numbers[0]);
         return say_all(seen, &other), true;
     case KV_OP_SINTERCARD:
-        combine(seen, 0, KV_SETS_INTERSECT);
+        combine(seen, 0, SETS_INTER);
         say_number(seen->heard,
                    numbers[0] > 0 && numbers[0] < other.count ? numbers[0] : other.count);
         return true;

@@ -261,16 +261,16 @@ static void change_group(const struct seen *seen)
         say_error(seen->heard, KV_NO_STREAM);
         return;
     }
-    if (has_group && action == KV_GROUP_CREATE) {
+    if (has_group && action == XGROUP_CREATE) {
         say_error(seen->heard, KV_GROUP_EXISTS);
         return;
     }
-    if (!has_group && action != KV_GROUP_CREATE && action != KV_GROUP_DESTROY) {
+    if (!has_group && action != XGROUP_CREATE && action != XGROUP_DESTROY) {
         say_error(seen->heard, KV_NO_GROUP);
         return;
     }
-    if (action <= KV_GROUP_SET_ID) {
-        if (action == KV_GROUP_CREATE) {
+    if (action <= XGROUP_SETID) {
+        if (action == XGROUP_CREATE) {
             group.number = ++head[NAMED];
             write_head();
         }
@@ -281,16 +281,16 @@ static void change_group(const struct seen *seen)
         write_stream(seen);
         return;
     }
-    if (action == KV_GROUP_DESTROY && has_group) {
+    if (action == XGROUP_DESTROY && has_group) {
         while (first_consumer(&group, &consumer))
             drop_consumer(&group, &consumer);
         drop_part(PENDING, group.number);
         const struct kv_argument of = name_of(GROUP, NULL, 0, name);
         drop(&of);
         answer = 1;
-    } else if (action == KV_GROUP_CREATE_CONSUMER) {
+    } else if (action == XGROUP_CREATECONSUMER) {
         answer = take_consumer(seen, &group, third, list);
-    } else if (action == KV_GROUP_DELETE_CONSUMER) {
+    } else if (action == XGROUP_DELCONSUMER) {
         const bool exists = read_consumer(&group, third, list);
         answer = delete_consumer(&group, third);
         if (exists)

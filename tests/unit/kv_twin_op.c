@@ -586,7 +586,7 @@ static void common(struct seen *seen)
     if ((a.size + UINT64_C(1)) * (b.size + UINT64_C(1)) > 262144)
         say_error(seen->heard, KV_TOO_LONG);
     else
-        naive_common(&a, &b, seen->op->numbers[0], (enum kv_common)seen->op->numbers[1],
+        naive_common(&a, &b, seen->op->numbers[0], (enum lcs_reply)seen->op->numbers[1],
                      seen->heard);
 }
 
@@ -1130,7 +1130,7 @@ static void choose_rest(struct twin *twin, struct kv_op *op)
         if (op->opcode == KV_OP_XGROUP)
             op->numbers[0] = twin_any(twin, 5);
         if (op->opcode == KV_OP_XINFO) /* those of groups have a test of their own */
-            op->numbers[0] = KV_INFO_STREAM;
+            op->numbers[0] = XINFO_STREAM;
         if (op->opcode == KV_OP_SWAPDB)
             op->numbers[1] = twin_any(twin, TWIN_DATABASES);
     } while (!kv_op_is_valid(op));

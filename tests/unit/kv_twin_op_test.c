@@ -111,19 +111,20 @@ static void check_cost(const struct run *run, const struct kv_cost *cost, uint64
     uint32_t longest;
     uint64_t bytes = measure(&run->twin, &longest);
     bool makes_room = opcode >= KV_OP_XTRIM && opcode <= KV_OP_XAUTOCLAIM;
-    if (bytes > bytes_before + cost->grown && opcode != KV_OP_MULTI && !makes_room)
-        ck_abort_msg("opcode %d: the store grows by more than %" PRIu64, opcode, cost->grown);
+    if (bytes > bytes_before + cost->memory_bytes && opcode != KV_OP_MULTI && !makes_room)
+        ck_abort_msg("opcode %d: the store grows by more than %" PRIu64, opcode,
+                     cost->memory_bytes);
     if (longest > longest_before && longest > cost->longest)
         ck_abort_msg("opcode %d: a value is longer than %" PRIu32, opcode, cost->longest);
-    if (heard->size > cost->told) /* heads of 32 bytes, as there */
+    if (heard->size > cost->reply_bytes) /* heads of 32 bytes, as there */
         ck_abort_msg("opcode %d: it tells %zu bytes, not %" PRIu64, opcode, heard->size,
-                     cost->told);
+                     cost->reply_bytes);
 }
 
 static void check_call(struct run *run, const struct kv_op *op, int step)
 {
     struct heard heard = { 0 }, expected = { 0 };
-    const struct kv_listener listener = { .tell = heard_tell, .context = &heard };
+    const struct kv_listener listener = { .on_reply = heard_tell, .context = &heard };
     struct kv_cost cost;
     uint32_t longest;
     uint64_t bytes = measure(&run->twin, &longest);
@@ -236,7 +237,7 @@ START_TEST(calls_do_what_the_naive_twin_does)
     }
     for (int opcode = KV_OP_SET; opcode <= KV_OP_XAUTOCLAIM; opcode++)
         if (opcode != KV_OP_INCRBYFLOAT && opcode != KV_OP_HINCRBYFLOAT &&
-            kv_opcode_place((uint32_t)opcode) != 0 && run.opcodes[opcode] < 5)
+            kv_opcode_index((uint32_t)opcode) != 0 && run.opcodes[opcode] < 5)
             ck_abort_msg("opcode %d: %u times", opcode, run.opcodes[opcode]);
     ck_assert_uint_gt(run.errors, 500); /* or little was tested */
     ck_assert_uint_gt(run.nulls, 500);

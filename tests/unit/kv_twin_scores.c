@@ -283,8 +283,8 @@ static double weighted(const struct seen *seen, uint32_t pair, const struct twin
 
 static double join(const struct seen *seen, double a, double b)
 {
-    if (seen->op->numbers[1] != KV_TAKE_SUM)
-        return (a < b) == (seen->op->numbers[1] == KV_TAKE_LOWEST) ? a : b;
+    if (seen->op->numbers[1] != AGGREGATE_SUM)
+        return (a < b) == (seen->op->numbers[1] == AGGREGATE_MIN) ? a : b;
     return a + b == a + b ? a + b : 0;
 }
 
@@ -302,15 +302,15 @@ static void combine(const struct seen *seen, uint32_t first)
     int64_t how = seen->op->numbers[0];
     uint32_t pairs = seen->op->count / 2;
     twin_read_list(NULL, KV_TYPE_ZSET, &result);
-    for (uint32_t pair = first; pair < (how == KV_SETS_UNITE ? pairs : first + 1); pair++) {
+    for (uint32_t pair = first; pair < (how == SETS_UNION ? pairs : first + 1); pair++) {
         read_source(seen, pair, &set);
         for (uint32_t i = 0; i < set.count; i++) {
             double score = weighted(seen, pair, &set.elements[i]);
             bool belongs = true;
-            for (uint32_t next = first + 1; next < pairs && how != KV_SETS_UNITE; next++) {
+            for (uint32_t next = first + 1; next < pairs && how != SETS_UNION; next++) {
                 read_source(seen, next, &other);
                 uint32_t at = twin_find(&other, &set.elements[i].name);
-                belongs = belongs && (at < other.count) == (how == KV_SETS_INTERSECT);
+                belongs = belongs && (at < other.count) == (how == SETS_INTER);
                 if (at < other.count)
                     score = join(seen, score, weighted(seen, next, &other.elements[at]));
             }

@@ -14,7 +14,7 @@ static const uint8_t hash_key[KV_HASH_KEY_SIZE] = "sixteen byte key";
 
 struct heard {
     enum kv_reply_type type;
-    char user[KV_USER_RIGHTS_MAX + 64];
+    char user[KV_USER_RULES_BYTES_MAX + 64];
     uint32_t users;
 };
 
@@ -29,14 +29,14 @@ static void on_user(void *context, const struct kv_user *user)
 
     heard->users++;
     snprintf(heard->user, sizeof heard->user, "%.*s: %.*s", (int)user->name.size,
-             (const char *)user->name.bytes, (int)user->rights.size,
-             (const char *)user->rights.bytes);
+             (const char *)user->name.bytes, (int)user->rules.size,
+             (const char *)user->rules.bytes);
 }
 
 /* Carries out a call whose arguments are the words of `text`. */
 static enum kv_reply_type carry_out(struct kv *kv, enum kv_opcode opcode, const char *text)
 {
-    static uint8_t bytes[KV_USER_RIGHTS_MAX];
+    static uint8_t bytes[KV_USER_RULES_BYTES_MAX];
     struct kv_op op = { .opcode = opcode, .arguments = bytes };
     struct heard heard = { .type = KV_REPLY_NULL };
 
@@ -47,7 +47,7 @@ static enum kv_reply_type carry_out(struct kv *kv, enum kv_opcode opcode, const 
         at += word.size;
     }
     ck_assert(kv_op_is_valid(&op));
-    kv_op_apply(kv, &op, &(struct kv_listener){ .tell = on_answer, .context = &heard });
+    kv_op_apply(kv, &op, &(struct kv_listener){ .on_reply = on_answer, .context = &heard });
     return heard.type;
 }
 

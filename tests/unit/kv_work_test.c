@@ -58,7 +58,7 @@ static void fill_all(void)
     fill();
     RUN(SET, "b *1000000");
     RUN(LPUSH, "e *1000000");
-    RUN(XGROUP, "x g @0", { KV_GROUP_CREATE }, XGROUP_MKSTREAM);
+    RUN(XGROUP, "x g @0", { XGROUP_CREATE }, XGROUP_MKSTREAM);
     for (uint32_t i = 0; i < 2000; i++)
         RUN(XADD, "x '' '' f *100");
     RUN(XREADGROUP, "x '' g me", { 1000 });
@@ -67,14 +67,14 @@ static void fill_all(void)
 /* -- Changes ----------------------------------------------------------------------------------- */
 
 static const struct said beyond_an_entry[] = {
-    ROW(SSTORE, "d {2000 s", { KV_SETS_UNITE }),
-    ROW(SSTORE, "d {4000 s", { KV_SETS_INTERSECT }),
-    ROW(SSTORE, "d s {4000 none", { KV_SETS_SUBTRACT }),
-    ROW(ZSTORE, "d '' {2000 z =1", { KV_SETS_UNITE }),
-    ROW(BITOP, "d {20000 b", { KV_COMBINE_OR }),
+    ROW(SSTORE, "d {2000 s", { SETS_UNION }),
+    ROW(SSTORE, "d {4000 s", { SETS_INTER }),
+    ROW(SSTORE, "d s {4000 none", { SETS_DIFF }),
+    ROW(ZSTORE, "d '' {2000 z =1", { SETS_UNION }),
+    ROW(BITOP, "d {20000 b", { BITOP_OR }),
     ROW(XREADGROUP, "{10000 x @0 g me"),
-    ROW(SCOMBINE, "{2000 s", { KV_SETS_UNITE }),
-    ROW(ZCOMBINE, "{4000 z =1", { KV_SETS_INTERSECT }),
+    ROW(SCOMBINE, "{2000 s", { SETS_UNION }),
+    ROW(ZCOMBINE, "{4000 z =1", { SETS_INTER }),
     ROW(SINTERCARD, "{4000 s"),
     ROW(ZINTERCARD, "{4000 z", { MEMBERS }),
 };
@@ -96,13 +96,13 @@ static const struct said priced[] = {
     ROW(BITFIELD, "new3 ^100000", .options = KV_IN_PARTS),
     ROW(COPY, "b d"),
     ROW(COPY, "l d"),
-    ROW(BITOP, "d b", { KV_COMBINE_NOT }),
+    ROW(BITOP, "d b", { BITOP_NOT }),
     ROW(LMOVE, "e e"),
     ROW(LINSERT, "l m19999 new"),
     ROW(LREM, "l m19999", { 1 }),
     ROW(SPOP, "s", { 7, 100 }, KV_WITH_COUNT),
-    ROW(SSTORE, "d s", { KV_SETS_UNITE }),
-    ROW(ZSTORE, "d '' z =1", { KV_SETS_UNITE }),
+    ROW(SSTORE, "d s", { SETS_UNION }),
+    ROW(ZSTORE, "d '' z =1", { SETS_UNION }),
     ROW(ZRANGESTORE, "d z '' ''", { 0, -1 }),
     ROW(XREADGROUP, "x '' g me"),
     ROW(XREADGROUP, "x @0 g me"),
@@ -120,7 +120,7 @@ static const struct said short_ones[] = {
     ROW(SPOP, "s"),
     ROW(RENAME, "h h2"),
     ROW(XREADGROUP, "x '' g me", { 1 }),
-    ROW(XGROUP, "x g me", { KV_GROUP_DELETE_CONSUMER }),
+    ROW(XGROUP, "x g me", { XGROUP_DELCONSUMER }),
     ROW(LPOS, "l m19999", { 1 }),
     ROW(DEL, "z"),
 };
@@ -222,9 +222,9 @@ START_TEST(an_old_change_fails_only_where_it_cannot_be_counted)
     RUN(SADD, "s {65535 m%");
     set_limits(false, UINT64_MAX);
     kv->store->work += KV_WORK_MAX;
-    check_refused(SAID(SSTORE, "d {65537 s", { KV_SETS_UNITE }), KV_BOUND_WORK);
-    check_refused(SAID(ZSTORE, "d '' {65537 s =1", { KV_SETS_UNITE }), KV_BOUND_WORK);
-    ck_assert_int_eq(RUN(SSTORE, "d {65536 s", { KV_SETS_UNITE }).first.number, 65535);
+    check_refused(SAID(SSTORE, "d {65537 s", { SETS_UNION }), KV_BOUND_WORK);
+    check_refused(SAID(ZSTORE, "d '' {65537 s =1", { SETS_UNION }), KV_BOUND_WORK);
+    ck_assert_int_eq(RUN(SSTORE, "d {65536 s", { SETS_UNION }).first.number, 65535);
 }
 END_TEST
 
@@ -239,16 +239,16 @@ static const struct said long_answers[] = {
     ROW(HRANDFIELD, "h", { 7, -10000 }, KV_WITH_COUNT),
     ROW(SMEMBERS, "s"),
     ROW(SRANDMEMBER, "s", { 7, 10000 }, KV_WITH_COUNT),
-    ROW(SCOMBINE, "s", { KV_SETS_UNITE }),
+    ROW(SCOMBINE, "s", { SETS_UNION }),
     ROW(LRANGE, "l", { 0, -1 }),
     ROW(LRANGE, "e", { 0, 0 }),
     ROW(LPOS, "same x", { 1, 0 }, KV_WITH_COUNT),
     ROW(ZRANGE, "z '' ''", { 0, -1 }),
     ROW(ZRANDMEMBER, "z", { 7, -10000 }, KV_WITH_COUNT),
-    ROW(ZCOMBINE, "z =1", { KV_SETS_UNITE }),
+    ROW(ZCOMBINE, "z =1", { SETS_UNION }),
     ROW(XRANGE, "x @0 @99999", { -1 }),
     ROW(XREAD, "x @0"),
-    ROW(XINFO, "x", { KV_INFO_FULL, 0 }),
+    ROW(XINFO, "x", { XINFO_FULL, 0 }),
     ROW(XPENDING, "x g @0 @99999", { 1000 }),
 };
 
@@ -297,7 +297,7 @@ static const struct said long_reads[] = {
     ROW(BITPOS, "b !1", { 0, -1 }),
     ROW(LPOS, "l none", { 1 }),
     ROW(SINTERCARD, "s"),
-    ROW(SCOMBINE, "s s", { KV_SETS_SUBTRACT }),
+    ROW(SCOMBINE, "s s", { SETS_DIFF }),
     ROW(SSCAN, "s none", { 0, 1000 }),
     ROW(SCAN, "none", { 0, 1000 }),
     ROW(KEYS, "none"),
@@ -331,7 +331,7 @@ START_TEST(a_refused_read_counts_as_work)
     fill_all();
     set_limits(true, ANSWER_MAX);
     const struct kv_op all = repeat(SAID(XRANGE, "x @0 @99999", { -1 }), 10);
-    kv->store->told = ANSWER_MAX;
+    kv->store->reply_bytes = ANSWER_MAX;
     kv_op_apply(kv, &all, &(struct kv_listener){ hear, &heard });
     ck_assert(is_refusal(&heard.last, KV_BOUND_REPLY));
     ck_assert_uint_ge(kv->store->read_work, 10 * ANSWER_MAX);
@@ -342,7 +342,7 @@ END_TEST
 START_TEST(the_results_of_reads_do_not_pile_up)
 {
     fill();
-    const struct kv_op unite = make(SAID(SCOMBINE, "s", { KV_SETS_UNITE }));
+    const struct kv_op unite = make(SAID(SCOMBINE, "s", { SETS_UNION }));
     const uint64_t bytes = counting.bytes;
 
     for (int i = 0; i < 20; i++)
@@ -355,7 +355,7 @@ END_TEST
 START_TEST(a_change_has_its_effect_whatever_its_answer_is)
 {
     RUN(XADD, "x @1 '' f *1000000");
-    RUN(XGROUP, "x g @0", { KV_GROUP_CREATE });
+    RUN(XGROUP, "x g @0", { XGROUP_CREATE });
     set_limits(true, ANSWER_MAX);
     const struct heard heard = RUN(XCLAIM, "x g me !24 {1000 @1", .options = XCLAIM_FORCE);
     ck_assert(heard.first.number == 1000 && is_refusal(&heard.last, KV_BOUND_REPLY));

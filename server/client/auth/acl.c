@@ -221,15 +221,15 @@ bool acl_includes(const struct acl *rights, uint32_t mark)
 /* Takes about 0.1 ms, since it looks at each command. */
 static struct acl *read_user(const struct kv_user *user, uint32_t mark)
 {
-    struct acl *rights = calloc(1, sizeof *rights + user->rights.size);
+    struct acl *rights = calloc(1, sizeof *rights + user->rules.size);
 
     if (rights == NULL)
         abort();
     memcpy(rights->name, user->name.bytes, user->name.size);
     rights->hash = mark;
-    rights->size = user->rights.size;
+    rights->size = user->rules.size;
     for (uint32_t i = 0; i < rights->size; i++)
-        rights->words[i] = user->rights.bytes[i] == ' ' ? '\0' : (char)user->rights.bytes[i];
+        rights->words[i] = user->rules.bytes[i] == ' ' ? '\0' : (char)user->rules.bytes[i];
     rights->is_on = has_word(rights, "on");
     rights->needs_password = !has_word(rights, "nopass");
     look_up_commands(rights);

@@ -149,7 +149,7 @@ static bool reads(const struct command *command, const struct kv_argument *subco
 
     return container != NULL ? is_one_of(subcommand, container->read)
                              : (command_flags(command) & COMMAND_READONLY) != 0 &&
-                                   kv_opcode_place((uint32_t)command->opcode) != 0;
+                                   kv_opcode_index((uint32_t)command->opcode) != 0;
 }
 
 static bool writes(const struct command *command, const struct kv_argument *subcommand)

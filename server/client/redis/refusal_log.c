@@ -77,7 +77,7 @@ void session_note_limit(const struct client *client, const struct kv_argument *n
 /* The command name for an op, since forwarded requests come without their original arguments. */
 static const char *name_of(const struct kv_op *op)
 {
-    const uint8_t place = kv_opcode_place((uint32_t)op->opcode);
+    const uint8_t place = kv_opcode_index((uint32_t)op->opcode);
 
     if ((int)op->opcode >= SCRIPT_RUN)
         return "eval";

@@ -15,10 +15,10 @@ const char node_acl_changed_error[] =
 
 void node_reply_acl_changed(const struct kv_listener *listener)
 {
-    listener->tell(listener->context,
-                   &(struct kv_reply){ .type = KV_REPLY_ERROR_TEXT,
-                                       .bytes = (const uint8_t *)node_acl_changed_error,
-                                       .size = sizeof node_acl_changed_error - 1 });
+    listener->on_reply(listener->context,
+                       &(struct kv_reply){ .type = KV_REPLY_ERROR_TEXT,
+                                           .bytes = (const uint8_t *)node_acl_changed_error,
+                                           .size = sizeof node_acl_changed_error - 1 });
 }
 
 void node_refresh_users(struct node *node)

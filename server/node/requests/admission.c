@@ -87,8 +87,8 @@ static struct kv_cost cost_ahead(const struct node *node)
     const struct node_pending *state = &node->pending;
 
     return (struct kv_cost){
-        .grown = node_bytes_ahead(node) + state->grown + state->grown_before,
-        .pending = (state->given + state->given_before) * KV_PENDING_BYTES,
+        .memory_bytes = node_bytes_ahead(node) + state->grown + state->grown_before,
+        .pel_bytes = (state->given + state->given_before) * KV_PEL_ENTRY_BYTES,
     };
 }
 
@@ -101,11 +101,11 @@ static bool fits_store(const struct node *node, struct kv_cost ahead, const stru
 
     if (node->kv != NULL)
         kv_stats(node->kv, &stats);
-    uint64_t bytes = stats.store_bytes + ahead.grown + cost->grown;
-    if (cost->grown > 0 && !cost->uses_reserve && bytes > limit)
+    uint64_t bytes = stats.store_bytes + ahead.memory_bytes + cost->memory_bytes;
+    if (cost->memory_bytes > 0 && !cost->uses_reserve && bytes > limit)
         return false;
-    bytes += ahead.pending + cost->pending;
-    return cost->grown + cost->pending == 0 || bytes <= limit + limit / 8;
+    bytes += ahead.pel_bytes + cost->pel_bytes;
+    return cost->memory_bytes + cost->pel_bytes == 0 || bytes <= limit + limit / 8;
 }
 
 uint64_t node_bytes_ahead(const struct node *node)
@@ -146,7 +146,7 @@ static struct kv_cost cost_of(const struct node *node, const struct client *clie
 {
     struct kv_cost cost = request->cost;
 
-    if (cost.told == 0) {
+    if (cost.reply_bytes == 0) {
         const struct kv_in_flight in_flight = node_in_flight_of(node, client);
         if (request->is_frozen)
             kv_op_cost(kv_frozen_store(client_frozen(client)), &request->op, NULL, &cost);
@@ -165,7 +165,7 @@ static struct kv_cost cost_of_record(const struct node *node, const struct clien
 
     if (record->type != KV_RECORD_OP)
         return (struct kv_cost){
-            .grown = record->type == KV_RECORD_DELETE ? 0 : kv_record_size(record),
+            .memory_bytes = record->type == KV_RECORD_DELETE ? 0 : kv_record_size(record),
             .longest = record->value_size,
         };
     if (node->pending.collection == 0 && !kv_op_copies(record->op))
@@ -235,7 +235,7 @@ static const char *why_too_much(const struct node *node, const struct kv_cost *c
 {
     if (node_stalls_older(node, cost->work))
         return node_too_much_for_older + strlen("ERR ");
-    if (cost->told > node_reply_max(node))
+    if (cost->reply_bytes > node_reply_max(node))
         return "the answer may be longer than half of ClientMemoryBytes: ask for less at a time";
     return NULL;
 }
@@ -244,9 +244,9 @@ static const char *why_too_much(const struct node *node, const struct kv_cost *c
  * not know what earlier leaders' entries add to those keys until it has applied them. */
 static bool is_unsure(const struct node *node, const struct kv_cost *cost)
 {
-    return cost->sources > 0 &&
-           (node->applied_index < node->raft.term_start_index ||
-            cost_ahead(node).grown + cost->grown > node->config->limits.store_bytes / UNSURE_PARTS);
+    return cost->sources > 0 && (node->applied_index < node->raft.term_start_index ||
+                                 cost_ahead(node).memory_bytes + cost->memory_bytes >
+                                     node->config->limits.store_bytes / UNSURE_PARTS);
 }
 
 /* Decides about a write whose estimated cost is too high. If the write fits the store as it is
@@ -333,7 +333,7 @@ uint32_t node_value_size(void *context, const struct client *client, struct requ
     if (request->type == REQUEST_SCRIPT)
         return SCRIPT_REPLY_BYTES;
     request->cost = cost_of(node, client, request);
-    uint64_t size = request->cost.told;
+    uint64_t size = request->cost.reply_bytes;
     if (request->cost.work > LONG_READ_WORK && !kv_op_is_write(&request->op)) {
         const uint64_t work = request->cost.work < CLIENT_READS_AT_ONCE_BYTES / BYTES_A_WORK
                                   ? request->cost.work * BYTES_A_WORK
@@ -348,7 +348,7 @@ static bool is_too_much(const struct node *node, const struct kv_op *op)
     struct kv_in_flight in_flight = node_in_flight(node);
     struct kv_cost cost;
 
-    in_flight.collection = 0; /* a blocked client is served after the write to its key */
+    in_flight.moved_weight = 0; /* a blocked client is served after the write to its key */
     kv_op_cost(node->kv, op, &in_flight, &cost);
     return why_too_much(node, &cost) != NULL || cost.work > KV_WORK_MAX / 2;
 }
@@ -375,6 +375,6 @@ bool node_multi_needs_overlay(const struct node *node, const struct client *clie
         return false;
     const struct kv_cost cost = cost_of(node, client, request);
     return why_too_much(node, &cost) != NULL ||
-           (cost.collection > 0 && node->raft.role == RAFT_LEADER &&
+           (cost.moved_weight > 0 && node->raft.role == RAFT_LEADER &&
             !fits_store(node, (struct kv_cost){ 0 }, &cost));
 }

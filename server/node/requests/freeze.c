@@ -29,6 +29,6 @@ bool node_freeze_if_asked(struct node *node, struct client *client, const struct
         client_freeze(client, node->kv, op, clock_ms))
         return true;
     if (listener != NULL)
-        listener->tell(listener->context, &refusal);
+        listener->on_reply(listener->context, &refusal);
     return false;
 }

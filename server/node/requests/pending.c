@@ -137,19 +137,19 @@ static void count_record(struct node_pending *state, size_t size, const struct k
     if (state->element_size_max < cost->element)
         state->element_size_max = cost->element;
     state->takes_values |= cost->takes;
-    state->grown += cost->grown > size ? cost->grown - size : 0;
+    state->grown += cost->memory_bytes > size ? cost->memory_bytes - size : 0;
     state->work += cost->work;
-    state->given += cost->given;
-    state->added += cost->added;
-    state->collection += cost->collection;
-    if (cost->collection > 0)
+    state->given += cost->pel_entries;
+    state->added += cost->page_bytes;
+    state->collection += cost->moved_weight;
+    if (cost->moved_weight > 0)
         state->collection_batch = state->batch_last;
     state->commands++;
 }
 
 static uint64_t weight_of(const struct kv_cost *cost)
 {
-    return cost->collection + cost->added + cost->longest;
+    return cost->moved_weight + cost->page_bytes + cost->longest;
 }
 
 void node_count_record(struct node_pending *state, size_t size, const struct kv_cost *cost)
@@ -265,11 +265,11 @@ static struct kv_in_flight in_flight(const struct node *node)
     return (struct kv_in_flight){
         .longest = state->value_size_max,
         .takes = state->takes_values,
-        .grown = grown,
-        .given = state->given + state->given_before,
+        .memory_bytes = grown,
+        .pel_entries = state->given + state->given_before,
         .element = state->element_size_max,
-        .added = state->added + state->added_before,
-        .collection = state->collection,
+        .page_bytes = state->added + state->added_before,
+        .moved_weight = state->collection,
     };
 }
 
@@ -281,7 +281,7 @@ struct kv_in_flight node_in_flight_of(const struct node *node, const struct clie
     if (last_write < state->batch_first || last_write > state->batch_last)
         return (struct kv_in_flight){ 0 };
     struct kv_in_flight likely = in_flight(node);
-    likely.collection = 0;
+    likely.moved_weight = 0;
     return likely;
 }
 

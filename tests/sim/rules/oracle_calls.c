@@ -249,7 +249,7 @@ static void apply_alone(struct oracle *oracle, const struct entry *entry, const 
 void calls_apply(struct oracle *oracle, const struct entry *entry, const struct kv_record *command)
 {
     struct heard heard = { 0 };
-    const struct kv_listener listener = { .tell = hear, .context = &heard };
+    const struct kv_listener listener = { .on_reply = hear, .context = &heard };
     struct kv_op call;
 
     if (!kv_op_decode(command->value, command->value_size, &call))

@@ -61,7 +61,7 @@ static int64_t ask(const struct oracle *oracle, enum kv_opcode opcode, const cha
 {
     struct kv_op call = { .opcode = opcode, .numbers = { about }, .database = ELEMENTS_DATABASE };
     int64_t number = -1;
-    const struct kv_listener listener = { .tell = keep_number, .context = &number };
+    const struct kv_listener listener = { .on_reply = keep_number, .context = &number };
 
     kv_op_add(&call, (const uint8_t *)key, (uint32_t)strlen(key));
     if (opcode == KV_OP_XINFO || opcode == KV_OP_XPENDING)
@@ -83,7 +83,7 @@ static void note_lacks(struct oracle *oracle)
         if (ask(oracle, *keys[i] == 'r' ? KV_OP_ZCARD : KV_OP_LLEN, keys[i], 0) == 0)
             lacks |= (uint32_t)LACK_JOBS0 << i;
     for (size_t i = 0; i < sizeof streams / sizeof streams[0]; i++) {
-        const int64_t unread = ask(oracle, KV_OP_XINFO, streams[i], KV_INFO_UNREAD);
+        const int64_t unread = ask(oracle, KV_OP_XINFO, streams[i], XINFO_UNREAD);
         if (unread <= 0)
             lacks |= (uint32_t)(unread == 0 ? LACK_LOG0 : LACK_GROUP0) << i;
     }
@@ -224,7 +224,7 @@ bool elements_apply(struct oracle *oracle, const struct entry *entry,
                     const struct kv_record *command, const struct kv_op *call)
 {
     struct taking taking = { .oracle = oracle, .entry = entry };
-    const struct kv_listener listener = { .tell = note_taken, .context = &taking };
+    const struct kv_listener listener = { .on_reply = note_taken, .context = &taking };
 
     if (!visit(oracle, entry, call))
         return false;
@@ -360,7 +360,7 @@ static void see_stream(struct oracle *oracle, const char *key)
 {
     static const uint8_t ids[2][16] = { { 0 }, { 255, 255, 255, 255, 255, 255, 255, 255 } };
     const int64_t pending = ask(oracle, KV_OP_XPENDING, key, 0);
-    const int64_t unread = ask(oracle, KV_OP_XINFO, key, KV_INFO_UNREAD);
+    const int64_t unread = ask(oracle, KV_OP_XINFO, key, XINFO_UNREAD);
     struct reading reading = { oracle, pending };
     uint8_t bytes[64];
     struct kv_op call = { .opcode = KV_OP_XRANGE,
@@ -384,7 +384,7 @@ static void see_stream(struct oracle *oracle, const char *key)
 
 void elements_check_end(struct oracle *oracle)
 {
-    const struct kv_listener listener = { .tell = see, .context = oracle };
+    const struct kv_listener listener = { .on_reply = see, .context = oracle };
     uint64_t lost = 0;
 
     if (oracle->reference == NULL)

@@ -97,11 +97,11 @@ static const char *explain_word(struct command_scratch *scratch, const struct kv
 
 static const char *add_words(const struct command_input *input, struct command_scratch *scratch)
 {
-    uint8_t text[KV_USER_RIGHTS_MAX + ACL_RULE_SPARE];
+    uint8_t text[KV_USER_RULES_BYTES_MAX + ACL_RULE_SPARE];
 
     for (uint32_t i = 3; command_has(input, i); i++) {
         struct kv_argument word = { text, 0 };
-        if (ARGUMENT(i)->size > KV_USER_RIGHTS_MAX)
+        if (ARGUMENT(i)->size > KV_USER_RULES_BYTES_MAX)
             return "ERR a user has at most 16384 bytes of rules";
         const char *why = acl_parse_rule(ARGUMENT(i), text, &word.size);
         if (why != NULL)
@@ -148,7 +148,7 @@ static MAKER(make_acl)
     }
     if (error == NULL && !is_deleted)
         error = add_words(input, scratch);
-    if (error == NULL && scratch->size > KV_USER_RIGHTS_MAX)
+    if (error == NULL && scratch->size > KV_USER_RULES_BYTES_MAX)
         error = "ERR at most 16384 bytes of rules or users at once";
     return error != NULL ? error : op_make(scratch, request);
 }

@@ -9,10 +9,10 @@ static MAKER(make_bitop)
 
     if (error != NULL)
         return error;
-    while (op->options > WORD(op->numbers[0])) /* in the order of kv_combination */
+    while (op->options > WORD(op->numbers[0])) /* in the order of bitop_operation */
         op->numbers[0]++;
     op->options = 0;
-    return op->numbers[0] == KV_COMBINE_NOT && op->count != 2
+    return op->numbers[0] == BITOP_NOT && op->count != 2
                ? "ERR BITOP NOT must be called with a single source key."
                : op_make(scratch, request);
 }

@@ -15,10 +15,10 @@ static MAKER(make_lcs)
         return "ERR If you want both the length and indexes, please just use IDX.";
     op->options = 0;
     op->numbers[0] = is_index && op->numbers[0] > 0 ? op->numbers[0] : 0;
-    op->numbers[1] = is_length    ? KV_COMMON_SIZE
-                     : !is_index  ? KV_COMMON_BYTES
-                     : with_sizes ? KV_COMMON_MATCHES_AND_SIZES
-                                  : KV_COMMON_MATCHES;
+    op->numbers[1] = is_length    ? LCS_SIZE
+                     : !is_index  ? LCS_BYTES
+                     : with_sizes ? LCS_MATCHES_AND_SIZES
+                                  : LCS_MATCHES;
     return op_make(scratch, request);
 }
 

@@ -63,11 +63,9 @@ static const struct {
     const char *name;
     int arity;
 } actions[] = {
-    [KV_GROUP_CREATE] = { "create", -5 },
-    [KV_GROUP_SET_ID] = { "setid", -5 },
-    [KV_GROUP_DESTROY] = { "destroy", 4 },
-    [KV_GROUP_CREATE_CONSUMER] = { "createconsumer", 5 },
-    [KV_GROUP_DELETE_CONSUMER] = { "delconsumer", 5 },
+    [XGROUP_CREATE] = { "create", -5 },          [XGROUP_SETID] = { "setid", -5 },
+    [XGROUP_DESTROY] = { "destroy", 4 },         [XGROUP_CREATECONSUMER] = { "createconsumer", 5 },
+    [XGROUP_DELCONSUMER] = { "delconsumer", 5 },
 };
 #define ACTIONS (int)(sizeof actions / sizeof actions[0])
 
@@ -79,7 +77,7 @@ static const char *read_options(const struct command *command, const struct comm
     int64_t read;
 
     for (uint32_t at = 5; command_has(input, at); at++) {
-        if (op->numbers[0] == KV_GROUP_CREATE && argument_is(ARGUMENT(at), "mkstream")) {
+        if (op->numbers[0] == XGROUP_CREATE && argument_is(ARGUMENT(at), "mkstream")) {
             op->options |= XGROUP_MKSTREAM;
             continue;
         }
@@ -107,15 +105,15 @@ static MAKER(make_xgroup)
         return refuse_count(command, scratch, actions[action].name);
     op_begin(input, scratch, (enum kv_opcode)command->opcode);
     scratch->op.numbers[0] = action;
-    const bool has_consumer = action >= KV_GROUP_CREATE_CONSUMER;
+    const bool has_consumer = action >= XGROUP_CREATECONSUMER;
     const char *error = add_names(input, scratch, 2, has_consumer ? 2 : 1);
-    if (error == NULL && action <= KV_GROUP_SET_ID)
+    if (error == NULL && action <= XGROUP_SETID)
         error = read_options(command, input, scratch);
     if (error != NULL)
         return error;
-    if (action == KV_GROUP_DESTROY || (!has_consumer && argument_is(ARGUMENT(4), "$")))
+    if (action == XGROUP_DESTROY || (!has_consumer && argument_is(ARGUMENT(4), "$")))
         id_add_none(scratch);
-    else if (action == KV_GROUP_SET_ID && argument_is(ARGUMENT(4), "-"))
+    else if (action == XGROUP_SETID && argument_is(ARGUMENT(4), "-"))
         id_add(scratch, &(struct id){ 0, 0, true });
     else if (!has_consumer && !id_read(ARGUMENT(4), 0, &id))
         return id_error;
@@ -354,7 +352,7 @@ static const char *read_full(const struct command *command, const struct command
 {
     int64_t *numbers = scratch->op.numbers;
 
-    numbers[0] = KV_INFO_FULL;
+    numbers[0] = XINFO_FULL;
     numbers[1] = 10;
     if (!argument_is(ARGUMENT(3), "full") || input->count == 5 || input->count > 6 ||
         (input->count == 6 && !argument_is(ARGUMENT(4), "count")))
@@ -372,9 +370,9 @@ static MAKER(make_xinfo)
         const char *name;
         enum kv_stream_info about;
         int arity;
-    } subcommands[] = { { "stream", KV_INFO_STREAM, -3 },
-                        { "groups", KV_INFO_GROUPS, 3 },
-                        { "consumers", KV_INFO_CONSUMERS, 4 } };
+    } subcommands[] = { { "stream", XINFO_STREAM, -3 },
+                        { "groups", XINFO_GROUPS, 3 },
+                        { "consumers", XINFO_CONSUMERS, 4 } };
     size_t i = 0;
 
     while (i < 3 && !argument_is(ARGUMENT(1), subcommands[i].name))
@@ -386,8 +384,8 @@ static MAKER(make_xinfo)
     op_begin(input, scratch, (enum kv_opcode)command->opcode);
     scratch->op.numbers[0] = subcommands[i].about;
     const char *error =
-        add_names(input, scratch, 2, subcommands[i].about == KV_INFO_CONSUMERS ? 1 : 0);
-    if (error == NULL && subcommands[i].about == KV_INFO_STREAM && input->count > 3)
+        add_names(input, scratch, 2, subcommands[i].about == XINFO_CONSUMERS ? 1 : 0);
+    if (error == NULL && subcommands[i].about == XINFO_STREAM && input->count > 3)
         error = read_full(command, input, scratch);
     return error != NULL ? error : op_make(scratch, request);
 }

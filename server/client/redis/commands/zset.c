@@ -177,7 +177,7 @@ static const char *read_options(const struct command *command, const struct comm
                                 uint32_t at, uint32_t keys, struct combination *found)
 {
     static const char *const names[] = { "sum", "min", "max" };
-    const bool joins = command->numbers[0] != KV_SETS_SUBTRACT;
+    const bool joins = command->numbers[0] != SETS_DIFF;
 
     while (command_has(input, at)) {
         const uint32_t more = input->count - at - 1;
@@ -207,7 +207,7 @@ static MAKER(make_zcombine)
     static const struct kv_argument nothing = { (const uint8_t *)"", 0 };
     const bool stores = command->opcode == KV_OP_ZSTORE;
     const uint32_t first = stores ? 3 : 2;
-    struct combination found = { NULL, false, KV_TAKE_SUM };
+    struct combination found = { NULL, false, AGGREGATE_SUM };
     int64_t keys;
 
     if (!argument_number(ARGUMENT(first - 1), &keys))
@@ -257,22 +257,22 @@ const struct command zset_commands[] = {
       .numbers = { 0, -1 }, .make = make_range },
     { "zdiff", "numkeys key* [value+]", OP(ZCOMBINE), 0, "sorted-set", "6.2.0",
       "return the members of the first sorted set that no other has: WITHSCORES",
-      .numbers = { KV_SETS_SUBTRACT }, .make = make_zcombine },
+      .numbers = { SETS_DIFF }, .make = make_zcombine },
     { "zdiffstore", "key numkeys key*", OP(ZSTORE), 0, "sorted-set", "6.2.0",
-      "store the members of the first sorted set that no other has",
-      .numbers = { KV_SETS_SUBTRACT }, .make = make_zcombine },
+      "store the members of the first sorted set that no other has", .numbers = { SETS_DIFF },
+      .make = make_zcombine },
     { "zincrby", "key value value", OP(ZADD), FAST, "sorted-set", "1.2.0",
       "add a number to the score of a member of a sorted set", .options = ZADD_INCR,
       .make = make_zadd, .acl_access = OP_READS },
     { "zinter", "numkeys key* [value+]", OP(ZCOMBINE), 0, "sorted-set", "6.2.0",
       "return the members that several sorted sets have in common: WEIGHTS AGGREGATE WITHSCORES",
-      .numbers = { KV_SETS_INTERSECT }, .make = make_zcombine },
+      .numbers = { SETS_INTER }, .make = make_zcombine },
     { "zintercard", "numsets key* [LIMIT limit]", OP(ZINTERCARD), 0, "sorted-set", "7.0.0",
       "count the members that several sorted sets have in common: LIMIT", .bits = BITS(0),
       .make = make_sintercard },
     { "zinterstore", "key numkeys key* [value+]", OP(ZSTORE), 0, "sorted-set", "2.0.0",
       "store the members that several sorted sets have in common: WEIGHTS AGGREGATE",
-      .numbers = { KV_SETS_INTERSECT }, .make = make_zcombine },
+      .numbers = { SETS_INTER }, .make = make_zcombine },
     { "zlexcount", "key value value", OP(ZCOUNT), FAST, "sorted-set", "2.8.9",
       "count the members of a sorted set between two names", .options = ZRANGE_BYLEX,
       .numbers = { 0, -1 }, .make = make_range },
@@ -345,8 +345,8 @@ const struct command zset_commands[] = {
       "return the score of a member of a sorted set" },
     { "zunion", "numkeys key* [value+]", OP(ZCOMBINE), 0, "sorted-set", "6.2.0",
       "return the members that any of several sorted sets has: WEIGHTS AGGREGATE WITHSCORES",
-      .numbers = { KV_SETS_UNITE }, .make = make_zcombine },
+      .numbers = { SETS_UNION }, .make = make_zcombine },
     { "zunionstore", "key numkeys key* [value+]", OP(ZSTORE), 0, "sorted-set", "2.0.0",
       "store the members that any of several sorted sets has: WEIGHTS AGGREGATE",
-      .numbers = { KV_SETS_UNITE }, .make = make_zcombine },
+      .numbers = { SETS_UNION }, .make = make_zcombine },
 };

@@ -123,7 +123,7 @@ void blocked_reply(struct blocked_client *blocked, const struct kv_reply *elemen
     client_set_cookie(client, 0);
     if (element != NULL && !blocked->noreply) {
         const struct kv_listener listener = client_listener(client);
-        listener.tell(listener.context, element);
+        listener.on_reply(listener.context, element);
     }
     client_complete(client, blocked->noreply, reply);
 }

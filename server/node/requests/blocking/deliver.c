@@ -155,7 +155,7 @@ static int64_t expiry_of(const struct node *node, const struct kv_record *record
 {
     const struct kv_op taking = kv_record_op(record);
     int64_t expires_unix_ms = NO_KEY;
-    const struct kv_listener listener = { .tell = keep_number, .context = &expires_unix_ms };
+    const struct kv_listener listener = { .on_reply = keep_number, .context = &expires_unix_ms };
     struct kv_argument key;
     size_t offset = 0;
 
@@ -179,7 +179,7 @@ static bool is_wrong_source(const struct node *node, const struct kv_record *rec
     const struct kv_op move = kv_record_op(record);
     struct kv_op length = { .opcode = KV_OP_LLEN, .database = move.database };
     int64_t number = 0;
-    const struct kv_listener listener = { .tell = keep_number, .context = &number };
+    const struct kv_listener listener = { .on_reply = keep_number, .context = &number };
     struct kv_argument from = { 0 };
     size_t offset = 0;
 
@@ -213,10 +213,10 @@ static void pass_on(void *context, const struct kv_reply *element)
         filter->has_begun = true;
         filter->first = *element;
         if (is_null(element) || element->type == KV_REPLY_ERROR)
-            filter->to.tell = NULL;
+            filter->to.on_reply = NULL;
     }
-    if (filter->to.tell != NULL)
-        filter->to.tell(filter->to.context, element);
+    if (filter->to.on_reply != NULL)
+        filter->to.on_reply(filter->to.context, element);
 }
 
 bool node_apply_pop(struct node *node, const struct kv_record *record)
@@ -236,11 +236,11 @@ bool node_apply_pop(struct node *node, const struct kv_record *record)
     struct filter filter = { .has_begun = false };
     if (is_ours && (blocked == NULL || blocked->client == NULL)) {
         blocking->expires_unix_ms = expiry_of(node, record);
-        filter.to = (struct kv_listener){ .tell = keep_element, .context = &blocking->reply };
+        filter.to = (struct kv_listener){ .on_reply = keep_element, .context = &blocking->reply };
     } else if (is_ours && !blocked->noreply) {
         filter.to = client_listener(blocked->client);
     }
-    kv_apply(node->kv, record, &(struct kv_listener){ .tell = pass_on, .context = &filter });
+    kv_apply(node->kv, record, &(struct kv_listener){ .on_reply = pass_on, .context = &filter });
     const struct kv_reply *first = &filter.first;
     const bool is_nothing =
         is_null(first) || (first->type == KV_REPLY_ERROR && first->error == KV_WRONG_TYPE &&

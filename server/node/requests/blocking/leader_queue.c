@@ -58,11 +58,11 @@ int64_t leader_count_elements(const struct node *node, const struct blocked_key 
     };
     struct kv_op op = { .opcode = counts[key->kind], .database = key->database };
     int64_t number = 0;
-    const struct kv_listener listener = { .tell = keep_number, .context = &number };
+    const struct kv_listener listener = { .on_reply = keep_number, .context = &number };
 
     kv_op_add(&op, key->bytes, key->size);
     if (key->kind == BLOCKED_ON_GROUP) {
-        op.numbers[0] = KV_INFO_UNREAD;
+        op.numbers[0] = XINFO_UNREAD;
         kv_op_add(&op, key->bytes + key->size, key->group_size);
     }
     kv_ask(node->kv, &op, log_clock_ms(&node->clock, node->now_ns), &listener);

@@ -37,8 +37,8 @@ static void on_reply(void *context, const struct kv_reply *reply)
             reply->type == KV_REPLY_ARRAY || (filter->is_again && reply->type == KV_REPLY_ERROR);
     filter->has_begun = true;
     filter->reply_bytes += reply->size;
-    if (!filter->is_nothing && filter->to.tell != NULL)
-        filter->to.tell(filter->to.context, reply);
+    if (!filter->is_nothing && filter->to.on_reply != NULL)
+        filter->to.on_reply(filter->to.context, reply);
     if (filter->is_nothing && reply->type == KV_REPLY_BYTES) {
         buffer_must_add(&filter->ids, reply->bytes, reply->size);
     }
@@ -87,7 +87,7 @@ bool node_xread_or_block(struct node *node, const struct pending_request *pendin
                          const struct kv_op *op, uint64_t clock_ms)
 {
     struct filter filter = { .is_again = false };
-    const struct kv_listener listener = { .tell = on_reply, .context = &filter };
+    const struct kv_listener listener = { .on_reply = on_reply, .context = &filter };
 
     if (!pending->noreply)
         filter.to = client_listener(pending->client);
@@ -121,7 +121,7 @@ static uint64_t read_again(struct node *node, const struct reader *reader)
 {
     struct blocked_client *blocked = reader->blocked;
     struct filter filter = { .is_again = true };
-    const struct kv_listener listener = { .tell = on_reply, .context = &filter };
+    const struct kv_listener listener = { .on_reply = on_reply, .context = &filter };
     struct kv_op op;
 
     if (!blocked->noreply)

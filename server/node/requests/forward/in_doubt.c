@@ -26,7 +26,7 @@ static void keep_element(void *context, const struct kv_reply *answer)
 
 static size_t begin_reply(struct forward_queue *queue, struct kv_listener *listener)
 {
-    *listener = (struct kv_listener){ .tell = keep_element, .context = queue };
+    *listener = (struct kv_listener){ .on_reply = keep_element, .context = queue };
     return queue->kept_before = queue->kept.size;
 }
 

@@ -237,7 +237,7 @@ static void pass_element(const struct node_forwarded *asked,
     struct kv_listener listener = client_listener(asked->client);
 
     if (piece->kind == FORWARD_CODEC_ELEMENT && !asked->noreply)
-        listener.tell(listener.context, &piece->answer);
+        listener.on_reply(listener.context, &piece->answer);
     if (piece->kind != FORWARD_CODEC_ELEMENT)
         client_complete(asked->client, asked->noreply,
                         piece->kind == FORWARD_CODEC_REPLY ? &piece->reply : NULL);

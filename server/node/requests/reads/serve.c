@@ -11,8 +11,8 @@ void node_reply_read_index(const struct node *node, struct client *client, uint6
     const uint64_t numbers[] = { index, log_clock_ms(&node->clock, node->now_ns) };
 
     for (int i = 0; i < 2; i++)
-        listener.tell(listener.context,
-                      &(struct kv_reply){ .type = KV_REPLY_NUMBER, .number = (int64_t)numbers[i] });
+        listener.on_reply(listener.context, &(struct kv_reply){ .type = KV_REPLY_NUMBER,
+                                                                .number = (int64_t)numbers[i] });
 }
 
 /* Executes a read op. `key` has the slot and hash of its first key, if they are known. Returns

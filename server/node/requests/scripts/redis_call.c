@@ -69,7 +69,7 @@ static struct kv_cost lower_growth(const struct node *node, struct kv_cost cost,
     const uint64_t known =
         kv_overlay_bytes(node->scripts.overlay).keys + node->scripts.run.unheld + more;
 
-    cost.grown = known < cost.grown ? known : cost.grown;
+    cost.memory_bytes = known < cost.memory_bytes ? known : cost.memory_bytes;
     return cost;
 }
 
@@ -79,7 +79,7 @@ static uint64_t unheld_by(const struct node *node, const struct kv_op *op,
                           const struct kv_cost *cost)
 {
     if (!kv_op_has_flag(op, OP_FLUSHES))
-        return kv_op_has_flag(op, OP_SHARES_PAGES) ? cost->grown : 0;
+        return kv_op_has_flag(op, OP_SHARES_PAGES) ? cost->memory_bytes : 0;
     const struct kv_overlay_bytes bytes = kv_overlay_bytes(node->scripts.overlay);
     return bytes.keys + bytes.pages;
 }
@@ -109,7 +109,7 @@ static bool is_full_for(const struct node *node, size_t size, uint64_t grown,
     if (overtaken == 0 && node_why_no_space(node, &written, sum) == NULL)
         return false;
     struct kv_cost cost = lower_growth(node, *sum, grown);
-    cost.grown += overtaken;
+    cost.memory_bytes += overtaken;
     return node_why_no_space(node, &written, &cost) != NULL;
 }
 
@@ -171,7 +171,7 @@ static bool may_write(struct node *node, const struct kv_op *op, const struct kv
     struct node_script_run *run = &node->scripts.run;
     const char *limit = why_too_much(node, kv_op_size(op), op->count, sum);
 
-    if (limit == NULL && !is_full_for(node, kv_op_size(op), cost->grown, sum))
+    if (limit == NULL && !is_full_for(node, kv_op_size(op), cost->memory_bytes, sum))
         return true;
     if (limit == NULL && run->count == 0 && run->runs_script)
         refuse_op(node, op, full, reply);
@@ -299,7 +299,7 @@ void node_script_execute(struct node *node, const struct kv_op *op, struct buffe
     }
     if (kv_op_is_write(op)) {
         kv_overlay_cost(node->scripts.overlay, op, &cost);
-        if (run->runs_script && run->count == 0 && (cost.grown == 0 || cost.uses_reserve))
+        if (run->runs_script && run->count == 0 && (cost.memory_bytes == 0 || cost.uses_reserve))
             run->uses_reserve = true;
         kv_cost_add(&sum, op, &cost);
         sum.uses_reserve |= run->uses_reserve;
