@@ -270,6 +270,9 @@ bool client_feed(struct client *client, const void *bytes, size_t size);
 void client_hang_up(struct client *client);
 /* Takes no more requests: the channel ends when those that were taken are answered. */
 void client_refuse_more(struct client *client);
+/* Like client_refuse_more(), and tells the sender at once that a long script is the reason
+ * (FORWARD_CODEC_BUSY). Not from within on_request(). */
+void client_refuse_more_as_busy(struct client *client);
 /* Whether the client speaks RESP, and so expects that every node serves it. */
 bool client_speaks_resp(const struct client *client);
 /* Whether the connection is a forward channel. */

@@ -148,7 +148,7 @@ enum forward_codec_status forward_codec_decode_element(const uint8_t *bytes, siz
     if (size < FORWARD_CODEC_ELEMENT_SIZE)
         return FORWARD_CODEC_NEED_MORE;
     uint32_t more = load_u32(bytes + 4);
-    if (bytes[0] > FORWARD_CODEC_REPLY || more > KV_VALUE_SIZE_MAX)
+    if (bytes[0] > FORWARD_CODEC_BUSY || more > KV_VALUE_SIZE_MAX)
         return FORWARD_CODEC_BROKEN;
     *size_needed = FORWARD_CODEC_ELEMENT_SIZE + (size_t)more;
     if (size < *size_needed)

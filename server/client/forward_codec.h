@@ -16,7 +16,8 @@
  *
  * A ReadIndex request has the term of the asking node at offset 16, in 8 bytes; 0: unknown. Numbers
  * are little-endian. Replies come in the order of the requests. The last element of each reply is
- * FORWARD_CODEC_END or an error. */
+ * FORWARD_CODEC_END or an error. FORWARD_CODEC_BUSY stands between two replies, and is not sent to
+ * nodes of release 0.2.0. */
 #pragma once
 
 #include "kv/kv.h"
@@ -52,6 +53,9 @@ enum forward_codec_kind {
     FORWARD_CODEC_ELEMENT, /* one element, in `answer`; more follow */
     FORWARD_CODEC_END,     /* the reply is complete */
     FORWARD_CODEC_REPLY,   /* the whole reply is `reply`, an error */
+    /* No reply: a long script refuses writes, and the leader takes only the first `answer.number`
+     * requests of this channel. */
+    FORWARD_CODEC_BUSY,
 };
 
 struct forward_codec_element {

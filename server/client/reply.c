@@ -148,6 +148,18 @@ static void put_element(struct client *client, const struct forward_codec_elemen
         client_put_bytes(client, &bytes);
 }
 
+void client_refuse_more_as_busy(struct client *client)
+{
+    const struct forward_codec_element busy = {
+        .kind = FORWARD_CODEC_BUSY,
+        .answer.number = (int64_t)client_channel_taken(client),
+    };
+
+    if (!client->is_ending)
+        put_element(client, &busy);
+    client_refuse_more(client);
+}
+
 /* A client matches replies to requests by their order alone. After one that is missing, cut short
  * or sent twice, it would take each for that of another request. */
 static void close_unanswered(struct client *client)

@@ -399,6 +399,13 @@ bool peers_have_older(const struct peers *peers)
     return false;
 }
 
+bool peers_is_current(const struct peers *peers, uint32_t id)
+{
+    const struct peer *peer = peers_find_up(peers, id);
+
+    return peer != NULL && (peer->features & PEER_FEATURE_0_3) != 0;
+}
+
 bool peers_have_unknown(const struct peers *peers)
 {
     for (int i = 0; i < PEERS_PLACES; i++)

@@ -175,6 +175,8 @@ void peers_send_block(struct peers *peers, uint32_t id, const struct peer_block 
 uint64_t peers_channel_identity(struct peers *peers, uint32_t id, uint64_t number);
 /* Whether a node to link with ran the previous release when it was linked last. */
 bool peers_have_older(const struct peers *peers);
+/* Whether the link to node `id` is up, and that node runs this release, so that it knows all frames. */
+bool peers_is_current(const struct peers *peers, uint32_t id);
 /* Whether a member has not been linked since this process began. */
 bool peers_have_unknown(const struct peers *peers);
 /* From now on, nodes of the previous release are refused. */

@@ -82,7 +82,7 @@ size_t fuzz_input(uint64_t *state, uint8_t *bytes)
         bytes[5] = (uint8_t)(14 + fuzz_random(state) % 6);
         store_u32(bytes + 9, call_size);
     } else if (size > 1 + FORWARD_CODEC_ELEMENT_SIZE) {
-        bytes[1] %= FORWARD_CODEC_REPLY + 2;
+        bytes[1] %= FORWARD_CODEC_BUSY + 2;
         bytes[2] %= 10;
         bytes[3] %= 12;
         store_u32(bytes + 5, (uint32_t)(fuzz_random(state) % size));

@@ -1,6 +1,8 @@
 #!/usr/bin/env python3
 """Long scripts are slow, and disturb nobody but writers. Libraries that are not installed are left out."""
 
+import contextlib
+import socket
 import subprocess
 import time
 
@@ -72,6 +74,42 @@ def a_script_outlives_its_leader(build):
         site.leader.kill()
         check(site.client.raw() == b":1\r\n", "the next leader runs it")
         check(site.client.ask_all([["GET", "n"], ["DBSIZE"]]) == [b"$1\r\n1\r\n", b":%d\r\n" % (count + 2)], "once")
+
+
+def no_client_waits_behind_a_long_script_for_busy(build):
+    """The reply of the script holds up its forward channel, and so does a write without a reply, which is never refused."""
+    count = "return redis.call('INCR', KEYS[1])"
+    with watched(build, **BUSY) as site, contextlib.ExitStack() as stack:
+        early, late, silent, writer = (stack.enter_context(Resp(site.follower.client_port, patience(10))) for _ in range(4))
+        begin(site, HALFWAY + "while true do end")
+        site.client.send(encode(["EVAL", count, 1, "own"]))
+        silent.send(encode(["CLIENT", "REPLY", "SKIP"]) + encode(["INCR", "silent"]) + encode(["INCR", "silent"]))
+        early.send(encode(["EVAL", count, 1, "never"]) * 2)
+        check(early.raw().startswith(b"-BUSY") and early.raw().startswith(b"-BUSY"), "scripts that have waited get BUSY")
+        check(late.ask("EVAL", count, 1, "never").startswith(b"-BUSY"), "and so does one that comes later")
+        check(writer.ask("INCR", "never").startswith(b"-BUSY"), "and a write behind one that has to wait")
+        check(late.value("SCRIPT", "KILL") == "OK" and site.client.raw().startswith(b"-ERR Script killed"), "the script ends")
+        check(site.client.raw() == b":1\r\n" and silent.raw() == b":2\r\n", "requests behind one of their own connection run")
+        check(late.value("EVAL", count, 1, "never") == 1, "the refused ones never do")
+
+
+def a_released_node_passes_busy_on(build):
+    released = build_released()
+    if released is None or IS_SHORT:
+        return
+    with Cluster(build, 3, {**CALM, "Forward": True}) as cluster:
+        old, new, _ = cluster.nodes
+        old.build = released
+        cluster.start()
+        hand_over(cluster, new)
+        with Resp(new.client_port, patience(20)) as client, Resp(old.client_port, patience(20)) as other:
+            client.send(encode(["EVAL", HALFWAY + "while true do end", 0]))
+            eventually("the script runs", lambda: new.grep("halfway"))
+            check(other.ask("INCR", "n").startswith(b"-BUSY"), "to a Redis client")
+            with socket.create_connection(("127.0.0.1", old.client_port), patience(20)) as text:
+                text.sendall(b"delete k\r\n")
+                answer = text.makefile("rb").readline()
+                check(answer.startswith(b"ERR_BUSY"), f"and to one of the text protocol: {answer!r}")
 
 
 def a_limit_ends_a_script_without_effect(build):
@@ -170,7 +208,8 @@ def bullmq_removes_a_backlog(build):
 
 
 run(a_script_works_for_seconds, a_script_writes_any_number_of_keys, a_killed_script_leaves_nothing,
-    a_script_outlives_its_client, a_script_outlives_its_leader, a_limit_ends_a_script_without_effect,
+    a_script_outlives_its_client, a_script_outlives_its_leader, no_client_waits_behind_a_long_script_for_busy,
+    a_released_node_passes_busy_on, a_limit_ends_a_script_without_effect,
     the_growth_of_a_script_is_what_it_has_allocated, a_released_node_gets_only_what_it_can_read,
     laravel_runs_jobs_that_are_due_at_once, laravel_works_a_full_store_off,
     bullmq_removes_a_backlog, seconds=SECONDS)

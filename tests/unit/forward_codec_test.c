@@ -242,7 +242,7 @@ static const struct {
     size_t at;
     uint8_t byte;
 } bad_pieces[] = {
-    { "a kind that is none", 0, 0, FORWARD_CODEC_REPLY + 1 },
+    { "a kind that is none", 0, 0, FORWARD_CODEC_BUSY + 1 },
     { "an answer's type that is none", 0, 1, KV_REPLY_STREAM + 1 },
     { "a store's error that is none", 3, 2, KV_ERROR_COUNT },
     { "more than a value can be", 2, 7, 0x40 },

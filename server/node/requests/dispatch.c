@@ -250,10 +250,34 @@ static enum client_verdict take_as_follower(struct node *node, struct client *cl
                          : node_read_here(node, client, request);
 }
 
-enum client_verdict node_on_request(void *context, struct client *client,
-                                    const struct request *request)
+/* Whether the error BUSY may reach a client of the text protocol untranslated. A node of release
+ * 0.2.0 would turn it into ERR_TOO_LARGE, and does not say which protocol its client speaks. So its
+ * Redis clients get TRYAGAIN for those writes that both protocols have. */
+static bool needs_text_error(const struct node *node, const struct client *client,
+                             const struct request *request)
 {
-    struct node *node = context;
+    if (!client_is_forwarded(client))
+        return !client_speaks_resp(client);
+    return node_channel_is_old(node, client) && request->type == REQUEST_OP &&
+           kv_record_type_of(&request->op) != KV_RECORD_OP;
+}
+
+/* Holds a request while there is a long script, or refuses it with BUSY. A write without a reply is
+ * never refused, since its client would not learn of that. */
+static enum client_verdict hold_for_script(struct node *node, struct client *client,
+                                           const struct request *request)
+{
+    if (!node_script_refuses_writes(node) || request->noreply || request->may_be_held)
+        return CLIENT_HELD;
+    if (needs_text_error(node, client, request))
+        return node_refuse(client, request, REPLY_BUSY, &SCRIPT_BUSY[sizeof "BUSY"],
+                           &node->counters.busy);
+    return node_refuse_as_busy(node, client, request);
+}
+
+static enum client_verdict route(struct node *node, struct client *client,
+                                 const struct request *request)
+{
     struct request resolved;
     bool leads = node->raft.role == RAFT_LEADER && node->raft.transfer_to == RAFT_NODE_NONE;
 
@@ -263,7 +287,7 @@ enum client_verdict node_on_request(void *context, struct client *client,
         node_awaits_users(node))
         return CLIENT_HELD;
     if (leads && node->long_script.requests.count > 0 && node_is_held_by_script(request))
-        return node_hold_for_script(node, client, request);
+        return hold_for_script(node, client, request);
     if (client_is_forwarded(client) && request->type != REQUEST_INDEX &&
         !node_acl_is_current(node, request->acl_hash))
         return node_reply_error(client, request, node_acl_changed_error);
@@ -286,4 +310,16 @@ enum client_verdict node_on_request(void *context, struct client *client,
             return CLIENT_LATER;
     }
     return requests[request->type].take(node, client, request);
+}
+
+enum client_verdict node_on_request(void *context, struct client *client,
+                                    const struct request *request)
+{
+    struct node *node = context;
+    const enum client_verdict verdict = route(node, client, request);
+
+    if ((verdict == CLIENT_HELD || verdict == CLIENT_LATER) && client_is_forwarded(client) &&
+        node_script_refuses_writes(node) && !script_is_kill(request))
+        node_channel_is_stuck(client);
+    return verdict;
 }

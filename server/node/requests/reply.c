@@ -1,5 +1,6 @@
 #include "server/node/requests/reply.h"
 
+#include "server/client/script_op.h"
 #include "server/node/state.h"
 #include "server/script/answer.h"
 
@@ -50,6 +51,25 @@ enum client_verdict node_reply_error(struct client *client, const struct request
     enum client_verdict verdict = node_reply_elements(client, request, &elements);
     buffer_release(&elements);
     return verdict;
+}
+
+enum client_verdict node_refuse_as_busy(struct node *node, struct client *client,
+                                        const struct request *request)
+{
+    const enum client_verdict verdict = node_reply_error(client, request, SCRIPT_BUSY);
+
+    node->counters.busy += verdict == CLIENT_ANSWERED;
+    return verdict;
+}
+
+void node_tell_busy(struct node *node, struct client *client)
+{
+    const struct kv_listener listener = client_listener(client);
+
+    listener.on_reply(listener.context, &(struct kv_reply){ .type = KV_REPLY_ERROR_TEXT,
+                                                            .bytes = (const uint8_t *)SCRIPT_BUSY,
+                                                            .size = sizeof SCRIPT_BUSY - 1 });
+    node->counters.busy++;
 }
 
 #define REPLY_BYTES_MAX (UINT64_C(2) << 30) /* the size of a reply must fit 32 bits */

@@ -23,3 +23,9 @@ enum client_verdict node_reply_error(struct client *client, const struct request
                                      const char *text);
 /* The size limit of a reply: half of ClientMemoryBytes, up to 2 GiB, but at least OutputBytes. */
 uint64_t node_reply_max(const struct node *node);
+/* The error BUSY, for a write during a long script. node_refuse_as_busy() answers the current
+ * request. node_tell_busy() passes the error to the listener of a pending request, which the caller
+ * then completes. */
+enum client_verdict node_refuse_as_busy(struct node *node, struct client *client,
+                                        const struct request *request);
+void node_tell_busy(struct node *node, struct client *client);

@@ -7,6 +7,7 @@
 #include <string.h>
 
 #include "server/base/deadline.h"
+#include "server/client/script_op.h"
 #include "server/node/state.h"
 
 #define FOR_EVER_MS (UINT64_C(1) << 42) /* a timeout of 139 years or more means no timeout */
@@ -159,12 +160,18 @@ static void reply_to_end(struct node *node, struct blocked_client *blocked)
     blocked_reply(blocked, blocked->end == BLOCKED_UNBLOCKED ? &unblocked : &null, NULL);
 }
 
-static void reply_no_space(struct node *node, struct blocked_client *blocked,
-                           const struct peer_block *message)
+static void reply_refused(struct node *node, struct blocked_client *blocked,
+                          const struct peer_block *message)
 {
     char why[WHY_SIZE_MAX];
 
     snprintf(why, sizeof why, "%.*s", (int)message->size, (const char *)message->bytes);
+    if (strcmp(why, SCRIPT_BUSY) == 0) {
+        if (!blocked->noreply)
+            node_tell_busy(node, blocked->client);
+        blocked_reply(blocked, NULL, NULL);
+        return;
+    }
     node->counters.no_space++;
     blocked_reply(blocked, NULL,
                   &(struct reply){ .type = REPLY_ERROR, .error = REPLY_NO_SPACE, .text = why });
@@ -607,7 +614,7 @@ static void on_reply(struct node *node, uint32_t from, const struct peer_block *
     } else if (message->kind == PEER_BLOCK_REFUSED && is_open && message->needed != 0) {
         take_back(node, blocked, message->needed);
     } else if (message->kind == PEER_BLOCK_REFUSED && is_open) {
-        reply_no_space(node, blocked, message);
+        reply_refused(node, blocked, message);
         blocked_drop(node, blocked);
     } else if (message->kind == PEER_BLOCK_ENDED && is_open && blocked->end != BLOCKED_STILL) {
         reply_to_end(node, blocked);

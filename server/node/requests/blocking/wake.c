@@ -1,5 +1,6 @@
 /* The leader wakes blocked clients: it logs a pop for those that have been blocked longest on a key with
  * elements (leader_queue.h). */
+#include "server/client/script_op.h"
 #include "server/node/requests/blocking/registration.h"
 #include "server/node/state.h"
 
@@ -272,6 +273,26 @@ static struct registration *next_fresh(const struct node *node)
     return next != NULL && next->after <= node->applied_index ? next : NULL;
 }
 
+/* Checks the new registrations during a long script, when no pop can be logged. A client whose keys
+ * are empty is queued, and so times out on time. The others wait, and get BUSY, as writes do; but an
+ * origin of release 0.2.0 would not understand that. */
+static void check_during_script(struct node *node)
+{
+    struct list_link *fresh = &node->leader_queue.fresh, *next;
+
+    for (struct list_link *at = fresh->next; at != fresh; at = next) {
+        struct registration *registration = CONTAINER_OF(at, struct registration, in_list);
+        const uint32_t origin = registration->origin->node;
+        next = at->next;
+        if (first_check(node, registration) || !node_script_refuses_writes(node) ||
+            (origin != node->self->id && !peers_is_current(node->peers, origin)))
+            continue;
+        registration->no_space = SCRIPT_BUSY;
+        list_remove(at);
+        list_append(&node->leader_queue.ended, at);
+    }
+}
+
 static void put_back(struct node *node)
 {
     const struct list_link *returning = &node->leader_queue.returning;
@@ -290,6 +311,10 @@ void leader_wake_turn(struct node *node)
     bool has_room = node->applied_index >= node->raft.term_start_index;
     struct registration *next;
 
+    if (node_runs_long_script(node)) {
+        check_during_script(node);
+        return;
+    }
     if (has_room)
         put_back(node);
     while (has_room && !list_is_empty(&queue->changed))

@@ -2,6 +2,7 @@
 
 #include <assert.h>
 #include <stdlib.h>
+#include <string.h>
 
 struct node_forwarded *forward_queue_at(const struct forward_queue *queue, uint64_t number)
 {
@@ -77,6 +78,29 @@ uint64_t forward_queue_sent(const struct forward_queue *queue)
     return number;
 }
 
+void forward_queue_remove_if(struct forward_queue *queue,
+                             bool (*ends)(void *context, uint64_t number,
+                                          const struct node_forwarded *forwarded),
+                             void *context)
+{
+    uint8_t *front = queue->requests.memory + queue->requests.start;
+    uint64_t last = queue->first;
+    size_t from = 0, to = 0;
+
+    for (uint64_t i = queue->first; i != queue->last; i++) {
+        const struct node_forwarded forwarded = *forward_queue_at(queue, i);
+        if (!ends(context, i, &forwarded)) {
+            if (to != from)
+                memmove(front + to, front + from, forwarded.size);
+            to += forwarded.size;
+            *forward_queue_at(queue, last++) = forwarded;
+        }
+        from += forwarded.size;
+    }
+    queue->last = last;
+    queue->requests.size = to;
+}
+
 static bool has_gone(const struct forward_queue *queue, uint64_t end)
 {
     for (uint64_t i = queue->first; i < end; i++)
@@ -85,28 +109,22 @@ static bool has_gone(const struct forward_queue *queue, uint64_t end)
     return false;
 }
 
-void forward_queue_drop_gone(struct forward_queue *queue, uint64_t end)
+static bool ends_if_gone(void *context, uint64_t number, const struct node_forwarded *forwarded)
 {
     static const struct reply none = { .type = REPLY_DONE };
-    struct buffer before = queue->requests;
-    uint64_t last = queue->first;
+    const uint64_t *end = context;
 
+    if (number >= *end || !client_is_gone(forwarded->client))
+        return false;
+    client_complete(forwarded->client, true, &none);
+    return true;
+}
+
+void forward_queue_drop_gone(struct forward_queue *queue, uint64_t end)
+{
     assert(!queue->is_open);
-    if (!has_gone(queue, end))
-        return;
-    queue->requests = (struct buffer){ 0 };
-    for (uint64_t i = queue->first; i != queue->last; i++) {
-        const struct node_forwarded forwarded = *forward_queue_at(queue, i);
-        if (i < end && client_is_gone(forwarded.client)) {
-            client_complete(forwarded.client, true, &none);
-        } else {
-            buffer_must_add(&queue->requests, buffer_front(&before), forwarded.size);
-            *forward_queue_at(queue, last++) = forwarded;
-        }
-        buffer_take(&before, forwarded.size);
-    }
-    queue->last = last;
-    buffer_release(&before);
+    if (has_gone(queue, end))
+        forward_queue_remove_if(queue, ends_if_gone, &end);
 }
 
 void forward_queue_release(struct forward_queue *queue)

@@ -49,6 +49,10 @@ struct forward_queue {
     uint64_t base;           /* the value of `first` when the channel was opened */
     uint64_t left_ns;        /* since when `leader` is no longer the leader; 0: it still is */
     uint64_t next_ns;        /* no new channel to the same leader opens before this time */
+    /* A long script refuses writes, and the leader takes only the requests below `busy_from`. The
+     * channel ends after their replies, and nothing more is sent in it (receiver.h). */
+    bool is_busy;
+    uint64_t busy_from;
 
     /* a ring by request number; requests below `first` have their replies */
     struct node_forwarded *items;
@@ -84,6 +88,13 @@ struct node_forwarded forward_queue_pop(struct forward_queue *queue);
 void forward_queue_defer(struct forward_queue *queue);
 /* The number after the last request that was sent completely. */
 uint64_t forward_queue_sent(const struct forward_queue *queue);
+/* Calls `ends` for each request in order, and removes those for which it returns true: it has then
+ * completed the request. The later requests get lower numbers, so no leader may ever take a removed
+ * request, or one after it, under its old number. */
+void forward_queue_remove_if(struct forward_queue *queue,
+                             bool (*ends)(void *context, uint64_t number,
+                                          const struct node_forwarded *forwarded),
+                             void *context);
 /* Removes the requests below `end` whose clients have disconnected. The queue's channel must be
  * closed. */
 void forward_queue_drop_gone(struct forward_queue *queue, uint64_t end);

@@ -145,6 +145,20 @@ uint32_t node_channel_from(const struct client *client)
     return channel->from;
 }
 
+bool node_channel_is_old(const struct node *node, const struct client *client)
+{
+    const uint32_t from = node_channel_from(client);
+
+    return from != node->self->id && !peers_is_current(node->peers, from);
+}
+
+void node_channel_is_stuck(const struct client *client)
+{
+    struct node_channel *channel = client_channel_context(client);
+
+    channel->is_stuck = true;
+}
+
 void node_identify(const struct client *client, struct kv_record *record)
 {
     if (!client_is_forwarded(client))
@@ -254,14 +268,26 @@ void node_on_channel(void *context, uint32_t from, const struct peer_channel *pi
         client_hang_up(channel->client);
 }
 
+static void end_if_stuck(struct node *node, struct node_channel *channel)
+{
+    const bool was_stuck = channel->is_stuck;
+
+    channel->is_stuck = false;
+    if (node_script_refuses_writes(node) && !node_channel_is_old(node, channel->client) &&
+        (was_stuck || channel->client == node->long_script.requests.items[0].client))
+        client_refuse_more_as_busy(channel->client);
+}
+
 void node_retry_channels(struct node *node)
 {
     for (int i = 0; i < NODE_CHANNELS_MAX && node->channel_count > 0; i++) {
-        const struct node_channel *channel = &node->channels[i];
+        struct node_channel *channel = &node->channels[i];
+        if (channel->client == NULL)
+            continue;
+        end_if_stuck(node, channel);
         /* A retry while the link is full would needlessly wake a read that waits for these
          * replies to leave, in every turn. */
-        if (channel->client != NULL &&
-            (channel->is_cut || node_channel_room(node, channel->from) > 0))
+        if (channel->is_cut || node_channel_room(node, channel->from) > 0)
             client_retry(channel->client);
     }
 }

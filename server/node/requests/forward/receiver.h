@@ -10,7 +10,12 @@
  * If only the link was lost, the sender asks the leader to close the channel. The leader drops
  * the requests that it has received but not taken, lets the taken ones enter the log, and
  * reports its last log index: `position` in the last frame of replies. No request of that
- * channel can follow, since a channel opens only with a higher number than all before. */
+ * channel can follow, since a channel opens only with a higher number than all before.
+ *
+ * Replies leave in the order of the requests, so BUSY (long_script.h) cannot overtake the reply of
+ * the long script, or a write that may not be refused. The leader takes no more requests from a
+ * channel that is *stuck* in that way, and says so ahead of the missing replies. The sender knows
+ * which requests are of other connections, and refuses those itself. */
 #pragma once
 
 #include <stddef.h>
@@ -38,6 +43,7 @@ struct node_channel {
     /* the number of the turn's batch (pending.h) when the channel ended */
     uint64_t batch;
     bool is_cut;   /* the link is lost, so replies are dropped */
+    bool is_stuck; /* its next request waits for a long script, and holds up those after it */
     bool is_asked; /* the sender waits for the leader's last log index */
 };
 
@@ -48,6 +54,10 @@ size_t node_channel_room(const struct node *node, uint32_t peer);
 void node_send_channel(struct node *node, uint32_t peer, const struct peer_channel *piece);
 /* Returns the node that forwards requests through `client`, which must be a forward channel. */
 uint32_t node_channel_from(const struct client *client);
+/* Whether the sender of this forward channel runs the previous release. */
+bool node_channel_is_old(const struct node *node, const struct client *client);
+/* Notes that the channel's current request has to wait although a long script refuses writes. */
+void node_channel_is_stuck(const struct client *client);
 /* If `client` is a forward channel, gives the record the identity of its current request
  * (in_doubt.h). */
 void node_identify(const struct client *client, struct kv_record *record);
@@ -55,7 +65,7 @@ void node_identify(const struct client *client, struct kv_record *record);
  * node that forwards them learns their outcome from the log. */
 bool node_channel_has_log(const struct node *node, const struct client *client);
 void node_on_channel(void *context, uint32_t from, const struct peer_channel *piece);
-/* Retries the replies for which a link had no space. Call it once a turn. */
+/* Retries the replies for which a link had no space, and ends stuck channels. Call it once a turn. */
 void node_retry_channels(struct node *node);
 /* Reports the last log index to senders that have closed a channel. Call it once a turn, after
  * the batch was proposed. */

@@ -93,7 +93,7 @@ static void close_channel(struct node *node, struct forward_queue *queue, uint64
 {
     if (queue == &node->forward.queues[QUEUE_SCRIPTS] && queue->first < taken)
         count_loss(node, queue);
-    queue->is_open = queue->is_asked = false;
+    queue->is_open = queue->is_asked = queue->is_busy = false;
     queue->sent = queue->partial_bytes = 0;
     buffer_take(&queue->replies, queue->replies.size);
     while (queue->first < taken && forward_queue_at(queue, queue->first)->client == NULL) {
@@ -155,7 +155,7 @@ static void open_channel(struct node *node, struct forward_queue *queue)
  * close during the loop. */
 static void send_some(struct node *node, struct forward_queue *queue)
 {
-    while (queue->is_open && queue->sent < queue->requests.size) {
+    while (queue->is_open && !queue->is_busy && queue->sent < queue->requests.size) {
         size_t left = queue->requests.size - queue->sent;
         size_t room = node_channel_room(node, queue->leader);
         if (left > room)
@@ -227,6 +227,52 @@ static void settle(struct node *node, struct forward_queue *queue)
     if (!queue->is_asked && is_back(node, queue))
         end_there(node, queue);
     node_settle_queue(node, queue);
+}
+
+/* -- Behind a long script ---------------------------------------------------------------------- */
+
+/* A bit in client_holder() during refuse_as_busy(): an earlier request of the connection stays in
+ * the queue. So the later ones stay too, and go to the leader in the next channel. */
+#define STAYS 0x40u
+
+struct busy_queue {
+    struct node *node;
+    const struct forward_queue *queue;
+};
+
+static bool ends_as_busy(void *context, uint64_t number, const struct node_forwarded *forwarded)
+{
+    const struct busy_queue *busy = context;
+    struct client *client = forwarded->client;
+
+    if (number < busy->queue->busy_from || !forwarded->is_write || forwarded->noreply ||
+        (client_holder(client) & STAYS) != 0) {
+        client_set_holder(client, client_holder(client) | STAYS);
+        return false;
+    }
+    node_time_request(busy->node, forwarded->kind, forwarded->asked_ns);
+    node_tell_busy(busy->node, client);
+    client_complete(client, false, NULL);
+    return true;
+}
+
+/* Handles FORWARD_CODEC_BUSY: refuses the writes after the first `taken` requests of the channel,
+ * which no leader will ever take. Returns false if `taken` cannot be true. */
+static bool refuse_as_busy(struct node *node, struct forward_queue *queue, uint64_t taken)
+{
+    if (queue == &node->forward.queues[QUEUE_READ_INDEX] || queue->partial_bytes > 0 ||
+        taken < queue->seen - queue->base || taken > forward_queue_sent(queue) - queue->base)
+        return false;
+    queue->is_busy = true;
+    queue->busy_from = queue->base + taken;
+    forward_queue_remove_if(queue, ends_as_busy, &(struct busy_queue){ node, queue });
+    queue->sent = 0;
+    for (uint64_t i = queue->first; i != queue->last; i++) {
+        const struct node_forwarded *forwarded = forward_queue_at(queue, i);
+        client_set_holder(forwarded->client, (uint8_t)(client_holder(forwarded->client) & ~STAYS));
+        queue->sent += i < queue->busy_from ? forwarded->size : 0;
+    }
+    return true;
 }
 
 /* -- Replies ----------------------------------------------------------------------------------- */
@@ -302,6 +348,12 @@ static bool take_replies(struct node *node, struct forward_queue *queue)
             return false;
         case FORWARD_CODEC_WHOLE:
             break;
+        }
+        if (piece.kind == FORWARD_CODEC_BUSY) {
+            if (!refuse_as_busy(node, queue, (uint64_t)piece.answer.number))
+                return false;
+            buffer_take(&queue->replies, needed);
+            continue;
         }
         if (forward_queue_is_empty(queue) ||
             queue->sent < forward_queue_at(queue, queue->first)->size)
@@ -402,6 +454,9 @@ enum client_verdict node_forward_request(struct node *node, struct client *clien
 
     if (why != NULL)
         return node_refuse(client, request, REPLY_UNAVAILABLE, why, &node->counters.unavailable);
+    if (queue->is_busy && queue->first < queue->busy_from && !request->noreply &&
+        node_is_held_by_script(request))
+        return node_refuse_as_busy(node, client, request);
     if (queue->requests.size > QUEUE_BYTES_MAX || queue->last - queue->first > QUEUE_REQUESTS_MAX)
         return CLIENT_HELD;
     push(node, queue, client, request);

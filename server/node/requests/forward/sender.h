@@ -12,7 +12,10 @@
  * No request takes effect twice, because a queue has one channel at a time. A request is sent
  * again in the next channel only in three cases: not all of its bytes were sent, so no leader
  * has the whole request; the leader has reported that it did not take the request, and takes no
- * more from that channel; or the log proves that the request never takes effect. */
+ * more from that channel; or the log proves that the request never takes effect.
+ *
+ * While the reply of a long script holds up its channel, this node refuses the other connections'
+ * writes in that queue with BUSY, as soon as the leader would (receiver.h). */
 #pragma once
 
 #include <stdbool.h>

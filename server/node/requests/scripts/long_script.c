@@ -25,6 +25,11 @@ bool node_runs_long_script(const struct node *node)
     return node->long_script.stack != NULL;
 }
 
+bool node_script_refuses_writes(const struct node *node)
+{
+    return node_has_long_script(node) && node->long_script.is_busy;
+}
+
 enum client_verdict node_take_long_script(struct node *node, struct client *client,
                                           const struct request *request)
 {
@@ -289,21 +294,6 @@ bool node_is_held_by_script(const struct request *request)
     default:
         return false;
     }
-}
-
-/* A write without a reply is held even after LONG_SCRIPT_BUSY_MS, since its client would not
- * learn of a refusal. */
-enum client_verdict node_hold_for_script(struct node *node, struct client *client,
-                                         const struct request *request)
-{
-    if (!node->long_script.is_busy || request->noreply || request->may_be_held)
-        return CLIENT_HELD;
-    if (!client_speaks_resp(client) && !client_is_forwarded(client))
-        return node_refuse(client, request, REPLY_BUSY, &SCRIPT_BUSY[sizeof "BUSY"],
-                           &node->counters.busy);
-    const enum client_verdict verdict = node_reply_error(client, request, SCRIPT_BUSY);
-    node->counters.busy += verdict == CLIENT_ANSWERED;
-    return verdict;
 }
 
 enum client_verdict node_kill_script(struct node *node, struct client *client,

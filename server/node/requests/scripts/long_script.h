@@ -7,7 +7,7 @@
  *     no blocked client is woken (leader_queue.h).
  *   - It runs. Nothing is proposed, so the store does not change. Keys do not expire, and reads
  *     of keys whose time is up are deferred (expired_keys.h). After LONG_SCRIPT_BUSY_MS, writes
- *     get BUSY.
+ *     get BUSY, and so do blocking pops that have found an element.
  *
  * Then the script's writes are proposed as an entry with the log clock of its start. SCRIPT
  * KILL, ScriptMs and other limits end the script without any effect. That error needs no read
@@ -45,15 +45,14 @@ struct node_long_script {
 /* Whether a long script is waiting or running; and whether one is running. */
 bool node_has_long_script(const struct node *node);
 bool node_runs_long_script(const struct node *node);
+/* Whether a long script has run for LONG_SCRIPT_BUSY_MS, so that writes get BUSY. */
+bool node_script_refuses_writes(const struct node *node);
 
 /* Makes a request the long script, after its first run has taken too long. */
 enum client_verdict node_take_long_script(struct node *node, struct client *client,
                                           const struct request *request);
-/* node_is_held_by_script() says whether a request must wait while there is a long script.
- * node_hold_for_script() holds such a request, or refuses it with BUSY. */
+/* Whether a request must wait, or gets BUSY, while there is a long script. */
 bool node_is_held_by_script(const struct request *request);
-enum client_verdict node_hold_for_script(struct node *node, struct client *client,
-                                         const struct request *request);
 /* Handles SCRIPT KILL on the leader. */
 enum client_verdict node_kill_script(struct node *node, struct client *client,
                                      const struct request *request);
