@@ -101,5 +101,18 @@ def the_command_line_sees_the_one_that_is_named(build):
             check(call(cluster, *words).returncode == 64, f"not possible: {words}")
 
 
+def a_hyperloglog_goes_on_counting_after_an_import(build):
+    with Cluster(build, 1) as cluster, Resp(cluster.start().client_port) as client:
+        for key, count in (("sparse", 100), ("dense", 5000)):
+            client.value("PFADD", key, *range(count))
+        before = [client.value(command, key) for key in ("sparse", "dense") for command in ("GET", "PFCOUNT")]
+        answer(cluster, "import", "--db", "1", input=call(cluster, "export").stdout)
+        client.value("SELECT", 1)
+        after = [client.value(command, key) for key in ("sparse", "dense") for command in ("GET", "PFCOUNT")]
+        check(after == before, "bytes and counts are the same")
+        check([client.value("PFADD", "sparse", element) for element in (7, "new")] == [0, 1], "it knows its elements")
+
+
 if __name__ == "__main__":
-    run(a_follower_serves_them, the_command_line_sees_the_one_that_is_named, seconds=60)
+    run(a_follower_serves_them, the_command_line_sees_the_one_that_is_named,
+        a_hyperloglog_goes_on_counting_after_an_import, seconds=60)
