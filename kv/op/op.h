@@ -23,7 +23,7 @@
  * Every change gives a key a new version, also a change of its expiry only. Expired keys count as
  * missing. Expiries are in the log clock. Unix times are converted with the difference from the
  * last KV_OP_SET_UNIX_TIME. An expiry in the past deletes the key. Only KV_OP_EXPIRE accepts a
- * time of 0 or less. The other ops answer it with KV_BAD_TIME, except that KV_OP_GETEX
+ * time of 0 or less. The other ops reply to it with KV_BAD_TIME, except that KV_OP_GETEX
  * replies null if the key does not exist.
  *
  * The arguments, numbers and options of each op are described beside its function, in kv/types/

@@ -40,7 +40,7 @@ void work_refuse(const struct op_context *ctx, enum kv_bound bound)
     op_reply(ctx, &(struct kv_reply){ KV_REPLY_ERROR, KV_TOO_MUCH, .number = bound });
 }
 
-/* -- Answers ----------------------------------------------------------------------------------- */
+/* -- Replies ----------------------------------------------------------------------------------- */
 
 static void count_element(void *context, const struct kv_reply *element)
 {

@@ -5,7 +5,7 @@
  * Only the state in which such an op is executed shows how much work it is. So it asks here,
  * before it changes anything:
  *
- *     if (!work_take(kv, job, count * WORK_MEMBER))
+ *     if (!work_take(kv, ctx, count * WORK_MEMBER))
  *         return;                                       it has replied KV_TOO_MUCH
  *
  * The writes of one entry share KV_WORK_MAX. Whether one is refused is part of what the log means.

@@ -555,7 +555,7 @@ const char *acl_check_op(const struct acl *rights, const struct command *command
     return NULL;
 }
 
-/* The command of Redis that a call of the text protocol stands for. */
+/* The command of Redis that an op of the text protocol stands for. */
 static const char *name_of_call(enum kv_opcode opcode)
 {
     if (opcode == KV_OP_CAS)

@@ -79,7 +79,7 @@ const char *command_check_database(const struct command_input *input, int64_t nu
     return NULL;
 }
 
-/* -- Calls ------------------------------------------------------------------------------------- */
+/* -- Ops --------------------------------------------------------------------------------------- */
 
 static void reserve(struct command_scratch *scratch, size_t more)
 {

@@ -1,4 +1,4 @@
-/* Helpers for making requests: they read arguments as words and numbers, and build calls. */
+/* Helpers for making requests: they read arguments as words and numbers, and build ops. */
 #pragma once
 
 #include "server/client/redis/lookup.h"
@@ -20,7 +20,7 @@ bool argument_number(const struct kv_argument *argument, int64_t *number);
 /* Returns NULL if there is a database of this number, or an error. */
 const char *command_check_database(const struct command_input *input, int64_t number);
 
-/* Begins a call for the input's database. Add arguments, set options and numbers in scratch->call,
+/* Begins an op for the input's database. Add arguments, set options and numbers in scratch->op,
  * and then turn it into a request with op_make(). */
 void op_begin(const struct command_input *input, struct command_scratch *scratch,
               enum kv_opcode opcode);
@@ -30,13 +30,13 @@ void command_add_copy(struct command_scratch *scratch, const struct kv_argument 
 /* Adds all arguments of the input from `first` on. */
 void command_add_all(const struct command_input *input, struct command_scratch *scratch,
                      uint32_t first);
-/* For calls whose arguments are all encoded. These add `count` encoded arguments, and a call as one
+/* For ops whose arguments are all encoded. These add `count` encoded arguments, and an op as one
  * argument. */
 void command_add_encoded(struct command_scratch *scratch, const uint8_t *bytes, size_t size,
                          uint32_t count);
 void command_add_op(struct command_scratch *scratch, const struct kv_op *op);
 const char *op_make(struct command_scratch *scratch, struct request *request);
-/* The same for requests that are not calls to the store: REQUEST_SCRIPT or REQUEST_SCRIPTS. */
+/* The same for requests that are not ops to the store: REQUEST_SCRIPT or REQUEST_SCRIPTS. */
 const char *op_make_script(struct command_scratch *scratch, enum request_type type,
                            struct request *request);
 

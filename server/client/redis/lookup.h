@@ -80,12 +80,12 @@ struct command {
      * subcommands. */
     session_answer *answer;
     const struct subcommand *subcommands; /* session.h; NULL: none */
-    int opcode;                           /* the call that it makes: enum kv_opcode */
+    int opcode;                           /* the op that it makes: enum kv_opcode */
     uint32_t flags;
     const char *group;
     const char *since;   /* the first Redis version that has it; ours: 7.0.0 */
     const char *summary; /* for COMMAND DOCS and HELP, which show it without any other */
-    /* The call's initial options and numbers, and the options for each word in upper case. `bits`
+    /* The op's initial options and numbers, and the options for each word in upper case. `bits`
      * NULL: as described in syntax.h. */
     uint16_t options;
     int64_t numbers[2];

@@ -16,8 +16,8 @@ enum kind_type {
     KIND_BYTES,
     KIND_TYPE,    /* the type of values, for SCAN */
     KIND_BYTE,    /* a number; an argument of 1 byte */
-    KIND_TIMEOUT, /* seconds to wait, with decimals; no part of the call */
-    /* Kinds that may become one of the call's numbers. */
+    KIND_TIMEOUT, /* seconds to wait, with decimals; no part of the op */
+    /* Kinds that may become one of the op's numbers. */
     KIND_RANDOM, /* not sent by the client */
     KIND_NUMBER,
     KIND_COUNT, /* the number of the following arguments with a * */
@@ -28,7 +28,7 @@ enum kind_type {
 struct kind {
     const char *name;
     enum kind_type type;
-    uint16_t option; /* the call's option that it sets */
+    uint16_t option; /* the op's option that it sets */
     int64_t least, most;
     const char *no_number, *out_of_range;
 };
@@ -222,7 +222,7 @@ void words_parse(struct command_words *words, const char *text)
 
 /* -- A request's words ------------------------------------------------------------------------- */
 
-/* The size of a call at some point. */
+/* The size of an op at some point. */
 struct mark {
     uint32_t count;
     size_t size, arguments_size;
@@ -232,14 +232,14 @@ struct reader {
     const struct command *command;
     const struct command_input *input;
     const struct command_words *words;
-    struct command_scratch *scratch; /* where the call is built */
+    struct command_scratch *scratch; /* where the op is built */
     uint32_t next;                   /* the next argument */
     int64_t count;                   /* the value of the last `count` */
     uint32_t said;                   /* the words so far, one bit each */
     const struct part *time;         /* checked after all words, as in Redis */
     uint32_t time_at;
     uint32_t brought;   /* the option that has added arguments, */
-    struct mark before; /* and the call's size before it */
+    struct mark before; /* and the op's size before it */
 };
 
 static uint32_t left(const struct reader *reader)
@@ -297,7 +297,7 @@ static const char *read_timeout(const struct reader *reader, const struct kv_arg
     return NULL;
 }
 
-/* Adds a number to the call. `is_own`: it may become one of the call's two numbers. */
+/* Adds a number to the op. `is_own`: it may become one of the op's two numbers. */
 static void add_number(struct reader *reader, const struct part *part, int64_t number, bool is_own)
 {
     uint32_t size = part->kind->type == KIND_BYTE ? 1 : 8;

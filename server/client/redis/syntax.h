@@ -1,4 +1,4 @@
-/* The syntax of a command, as its row has it (commands/). It determines the call, the syntax
+/* The syntax of a command, as its row has it (commands/). It determines the op, the syntax
  * errors, the number of arguments, and the positions of the keys.
  *
  *     key value number        arguments of these kinds; all kinds are in syntax.c
@@ -12,11 +12,11 @@
  *                             after it need
  *     count key*              as many as the last `count` says
  *
- * Keys and values become the arguments of the call, in this order. The first two numbers become the
+ * Keys and values become the arguments of the op, in this order. The first two numbers become the
  * call's numbers; further numbers become arguments of 8 bytes. At most one option of a row may add
  * arguments.
  *
- * The n-th word in upper case, counted from 0, sets bit n of the call's options. Rows of calls that
+ * The n-th word in upper case, counted from 0, sets bit n of the op's options. Rows of ops that
  * are older than this rule list their bits (struct command). */
 #pragma once
 
@@ -24,7 +24,7 @@
 #include <stdint.h>
 
 #define WORDS_PARTS_MAX 40
-#define WORDS_MAX 16 /* words in upper case: one for each option bit of a call */
+#define WORDS_MAX 16 /* words in upper case: one for each option bit of an op */
 
 enum part_type {
     PART_VALUE,
@@ -64,6 +64,6 @@ struct command;
 struct command_input;
 struct command_scratch;
 
-/* Builds the call in `scratch`, for op_make(). Returns NULL or an error. */
+/* Builds the op in `scratch`, for op_make(). Returns NULL or an error. */
 const char *words_read(const struct command *command, const struct command_input *input,
                        struct command_scratch *scratch);

@@ -15,7 +15,7 @@ static MAKER(make_swap)
     return error != NULL ? error : op_make(scratch, request);
 }
 
-/* Where there is one database, older nodes must understand the call. */
+/* Where there is one database, older nodes must understand the op. */
 static MAKER(make_flushall)
 {
     const char *error = words_read(command, input, scratch);

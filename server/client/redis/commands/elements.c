@@ -1,6 +1,6 @@
 #include "server/client/redis/commands/elements.h"
 
-/* With values, the answer has twice as many parts. */
+/* With values, the reply has twice as many elements. */
 MAKER(make_hrandfield)
 {
     const struct kv_op *op = &scratch->op;
@@ -14,7 +14,7 @@ MAKER(make_hrandfield)
     return op_make(scratch, request);
 }
 
-/* The call needs no number of keys: it has nothing but keys. */
+/* The op needs no number of keys: it has nothing but keys. */
 MAKER(make_sintercard)
 {
     int64_t *numbers = scratch->op.numbers, keys;
@@ -30,7 +30,7 @@ MAKER(make_sintercard)
     return error != NULL ? error : op_make(scratch, request);
 }
 
-/* The second number of the call says how many elements: the first may be a random one. */
+/* The second number of the op says how many elements: the first may be a random one. */
 MAKER(make_pop)
 {
     const bool is_of_one = command->opcode == KV_OP_LPOP || command->opcode == KV_OP_ZPOP;

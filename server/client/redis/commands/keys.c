@@ -38,7 +38,7 @@ static MAKER(make_copy)
     return op_make(scratch, request);
 }
 
-/* The call names the key twice: it could be another one there. */
+/* The op names the key twice: it could be another one there. */
 static MAKER(make_move)
 {
     const char *error = words_read(command, input, scratch);

@@ -181,7 +181,7 @@ static const char *add_after(struct command_scratch *scratch, const struct kv_ar
 static MAKER(make_xreadgroup)
 {
     struct reading reading = { .wait_ms = -1 };
-    bool has_old = false; /* entries that were given before are told at once */
+    bool has_old = false; /* entries that were given before are returned at once */
     const char *error = read_reading(input, &reading);
 
     if (error != NULL)
@@ -346,7 +346,7 @@ static MAKER(make_xpending)
     return error != NULL ? error : op_make(scratch, request);
 }
 
-/* FULL [COUNT count]. Without a count, the first 10 of everything are told. */
+/* FULL [COUNT count]. Without a count, the first 10 of everything are returned. */
 static const char *read_full(const struct command *command, const struct command_input *input,
                              struct command_scratch *scratch)
 {

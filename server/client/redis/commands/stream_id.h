@@ -13,7 +13,7 @@ struct id {
 /* `seq`: the second number if there is none. */
 bool id_read(const struct kv_argument *argument, uint64_t seq, struct id *id);
 
-/* These add an id to the call: one that was read; none; those of the input from one argument up to
+/* These add an id to the op: one that was read; none; those of the input from one argument up to
  * another; and an end of a range, which is an id, "-" or "+", or "(" and an id that is left out.
  * The last two return NULL or an error. */
 void id_add(struct command_scratch *scratch, const struct id *id);
