@@ -777,6 +777,8 @@ def keys_and_arity_are_those_of_redis(build):
                     for count in range(max(abs(arity), 2), abs(arity) + (5 if arity < 0 else 1)):
                         commands += [[name, *range(1, count)], [name, *[1] * (count - 1)]]
             for command in commands:
+                if command == [b"pfmerge", 1]:  # Redis 7.0 runs it without a source, but finds no key in it
+                    continue
                 one, other = (client.ask("COMMAND", "GETKEYS", *command) for client in (ours, theirs))
                 check(one == other, f"{command} has the keys {one!r}, and in Redis {other!r}")
 

@@ -204,6 +204,10 @@ def the_feature_level_waits_for_the_last_old_node(build):
             check(client.value("HSET", "h", "field", "value") == 1, "all that the old release knows can be used")
         cluster.agree()
         check(not leader.grep('feature level" level=5'), "the level stays")
+        for node in cluster.nodes[1:]:
+            with Resp(node.client_port) as client:
+                for command in (["PFADD", "p", 1], ["EVAL", "return redis.call('pfadd', 'p', 1)", 0]):
+                    check(b"upgrade the others" in client.ask(*command), f"{command} is kept from the old node")
         old.stop()
         old.build = None
         old.start()

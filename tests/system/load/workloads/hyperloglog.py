@@ -3,7 +3,7 @@
 import itertools
 
 from cluster import check
-from load.client import Error, value_of
+from load.client import value_of
 from load.workload import Workload
 
 BURST = 20
@@ -24,12 +24,10 @@ class Hyperloglog(Workload):
         return value_of((await self.run.shared().ask_wrapped([command]))[0])
 
     async def add(self):
+        if not self.run.is_new:  # it needs feature level 5
+            return
         visitors = [f"visitor{next(self.numbers)}" for _ in range(BURST)]
-        try:
-            await self.ask("PFADD", "visitors", *visitors)
-        except Error as error:
-            check("upgrade the others" not in str(error) or not self.acknowledged, "PFADD stays available")
-            raise
+        await self.ask("PFADD", "visitors", *visitors)
         self.acknowledged += visitors
 
     async def merge(self):
