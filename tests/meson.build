@@ -2,6 +2,9 @@
 python = find_program('python3')
 # Then tests of scripts and sources are left out: they would say the same again.
 is_sanitized = get_option('b_sanitize') != 'none'
+# For the sources of test programs, which mostly call the product. With sanitizers, optimising them takes four times
+# as long as not to, and longer than they run.
+test_options = is_sanitized ? ['optimization=0'] : []
 
 check_dep = declare_dependency(dependencies: dependency('check', version: '>=0.15'),
   link_whole: static_library('points', 'unit/points.c'), link_args: '-Wl,--wrap=_mark_point')

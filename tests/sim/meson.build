@@ -61,7 +61,7 @@ foreach path : sim_tests
   name = path.split('/')[-1]
   program = executable('sim_' + name + '_test', path + '_test.c', c_args: sim_args,
     include_directories: root_inc, link_with: [sim_lib, linear_lib] + node_libs,
-    link_args: sim_wraps + sim_hooks, dependencies: [check_dep, cjson_dep])
+    link_args: sim_wraps + sim_hooks, dependencies: [check_dep, cjson_dep], override_options: test_options)
   test('sim_' + name, program, suite: 'sim', timeout: 300)
 endforeach
 

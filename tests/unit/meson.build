@@ -174,7 +174,7 @@ foreach name, libs : unit_tests
   endif
   program = executable(name + '_test', name + '_test.c',
     include_directories: root_inc, link_with: libs,
-    link_whole: planted,
+    link_whole: planted, override_options: test_options,
     c_args: name.startswith('script') ? script_args : [],
     link_args: wrapped.get(name, []),
     dependencies: [check_dep, cjson_dep, aio_dep, openssl_dep] + (name.startswith('script') ? script_deps : []))
