@@ -26,6 +26,8 @@ class Hyperloglog(Workload):
     async def add(self):
         if not self.run.is_new:  # it needs feature level 5
             return
+        if not self.acknowledged:  # the last upgrade is done, but the level may not be raised yet
+            value_of((await self.run.shared().ask_all([("PFCOUNT", "visitors")], expected=("ERR this command needs",)))[0])
         visitors = [f"visitor{next(self.numbers)}" for _ in range(BURST)]
         await self.ask("PFADD", "visitors", *visitors)
         self.acknowledged += visitors
