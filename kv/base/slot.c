@@ -23,7 +23,7 @@ static uint64_t load_word(const uint8_t *bytes)
  * Each factor is a few shifts to the right. Bits that leave the word would be after the binary
  * point, and are not needed. The product of all factors is the quotient, and the low bits of the
  * quotient times P are the remainder. */
-static uint16_t divide(uint64_t word)
+static inline uint16_t divide(uint64_t word)
 {
     uint64_t quotient = word;
     quotient ^= quotient >> 4 ^ quotient >> 11 ^ quotient >> 16;

@@ -134,7 +134,8 @@ static uint32_t sum_of_element(const struct tree *tree, const uint8_t *bytes, st
 {
     struct kv_argument strings[2];
     uint32_t size = tree_read(tree, bytes, strings);
-    uint64_t name = string_hash(tree->pages, bytes);
+    const bool needs_hash = !tree->has_no_digest || tree->order == BY_NAME;
+    uint64_t name = needs_hash ? string_hash(tree->pages, bytes) : 0;
     *sum = (struct branch){ .count = 1, .digest = name };
     for (uint32_t i = 0; i < tree->strings; i++)
         sum->bytes += string_packed_size(strings[i].size);

@@ -32,7 +32,7 @@ struct tree {
     struct pages *pages;
     enum tree_order order;
     uint32_t strings;   /* strings in an element: 1 or 2 */
-    bool has_no_digest; /* the digest stays 0, which saves hashing */
+    bool has_no_digest; /* new elements add nothing to the digest, which saves hashing */
     struct branch root; /* the tree owns one reference to this page */
     uint32_t longest;   /* the largest packed element ever written; may differ between nodes */
 };

@@ -27,6 +27,13 @@ bool op_find(const struct kv *kv, const struct kv_argument *key, struct found *f
     return look(kv, found);
 }
 
+bool op_find_key(const struct kv *kv, const struct kv_key *key, struct found *found)
+{
+    kv_step(kv, key->size);
+    found->place = kv_find_key(kv, key);
+    return look(kv, found);
+}
+
 struct place op_first_place(const struct kv *kv, const struct op_context *ctx)
 {
     struct kv_argument key = { 0 };

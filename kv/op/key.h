@@ -11,7 +11,9 @@ struct found {
     struct kv_item item; /* version 0 and no value if the key does not exist */
 };
 bool op_find(const struct kv *kv, const struct kv_argument *key, struct found *found);
-/* op_find() for the op's first key. It reuses the key's hash, or the look-up of the check of
+/* op_find() for a key whose slot and hash may be known. */
+bool op_find_key(const struct kv *kv, const struct kv_key *key, struct found *found);
+/* The same for the op's first key. It reuses the key's hash, or the look-up of the check of
  * types. */
 bool op_find_first(const struct kv *kv, const struct op_context *ctx, struct found *found);
 /* Locates the op's first key in its hash table, without reading its value. */

@@ -10,6 +10,7 @@ static void open_found(const struct kv *kv, const struct op_context *ctx, struct
         value = kv_collection_of(&opened->found.item);
     opened->has_changed = false;
     collection_open(&opened->elements, kv->items.pages, &value);
+    opened->elements.elements.has_no_digest = kv->items.has_no_digests;
 }
 
 void op_open(const struct kv *kv, const struct op_context *ctx, struct opened *opened)
@@ -21,7 +22,14 @@ void op_open(const struct kv *kv, const struct op_context *ctx, struct opened *o
 void op_open_key(const struct kv *kv, const struct op_context *ctx, const struct kv_argument *key,
                  struct opened *opened)
 {
-    (void)op_find(kv, key, &opened->found);
+    const struct place *first = ctx->first != NULL ? &ctx->first->place : NULL;
+    struct kv_key wanted = { key->bytes, key->size, .database = ctx->op->database };
+
+    if (first != NULL && first->key == key->bytes && first->key_size == key->size) {
+        wanted.slot = first->slot; /* its item may have changed since, but not its hash */
+        wanted.hash = first->hash;
+    }
+    (void)op_find_key(kv, &wanted, &opened->found);
     open_found(kv, ctx, opened);
 }
 

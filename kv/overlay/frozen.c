@@ -22,7 +22,7 @@ struct kv_frozen *kv_freeze(const struct kv *kv, const struct kv_op *op, uint64_
         found.item.type == KV_TYPE_STRING)
         return NULL;
     allocator.keep = NULL;
-    struct kv *own = kv_new(&allocator, any_hash_key);
+    struct kv *own = kv_new_without_digests(&allocator, any_hash_key);
     struct kv *database = kv_database_of(own, op->database);
     struct place place = kv_find_place(database, found.item.key, found.item.key_size);
     const struct collection_value value = kv_collection_of(&found.item);
@@ -32,7 +32,7 @@ struct kv_frozen *kv_freeze(const struct kv *kv, const struct kv_op *op, uint64_
     own->store->limits = store->limits;
     own->store->element_size_max = store->element_size_max;
     collection_hold(database->items.pages, &value);
-    kv_borrow_item(database, &place, &found.item);
+    kv_write_item(database, &place, &found.item);
 
     struct kv_frozen *frozen = allocator.alloc(allocator.context, sizeof *frozen);
     *frozen = (struct kv_frozen){ own, op->database, place.slot };

@@ -7,6 +7,7 @@
  * ago. So that store has every key that an op has named, and each key is looked up in the real
  * store only once. */
 #define TOMBSTONE_MS 1
+#define BLOCKS_A_STEP 8
 
 /* -- Life -------------------------------------------------------------------------------------- */
 
@@ -34,7 +35,7 @@ struct kv_overlay *kv_overlay_new(const struct kv_allocator *allocator, const ui
     keeping.keep = keep;
     keeping.unreference = unreference;
     keeping.kept_bytes_min = SLAB_BLOCK_MAX + 1;
-    overlay->own = kv_new(&keeping, hash_key);
+    overlay->own = kv_new_without_digests(&keeping, hash_key);
     return overlay;
 }
 
@@ -46,14 +47,28 @@ void kv_overlay_free(struct kv_overlay *overlay)
     overlay->allocator.release(overlay->allocator.context, overlay, sizeof *overlay);
 }
 
+/* Frees whole tables and slabs: to remove the keys one by one would hash each of them again. */
 static void forget_keys(struct overlay_part *part)
 {
-    if (part->own->keys == 0)
+    struct kv *own = part->own;
+
+    if (own->keys == 0)
         return;
-    for (uint32_t i = 0; i < KV_SLOTS / 64; i++)
-        for (; part->slots[i] != 0; part->slots[i] &= part->slots[i] - 1)
-            kv_empty_slot(part->own, 64 * i + (uint32_t)__builtin_ctzll(part->slots[i]));
-    assert(part->own->keys == 0);
+    for (uint32_t i = 0; i < KV_SLOTS / 64; i++) {
+        for (; part->slots[i] != 0; part->slots[i] &= part->slots[i] - 1) {
+            struct table *table = &own->slots[64 * i + (uint32_t)__builtin_ctzll(part->slots[i])].table;
+            own->keys -= table->keys;
+            do
+                memory_step(&own->memory);
+            while (table_release(table, &own->memory, BLOCKS_A_STEP) == 0);
+        }
+    }
+    assert(own->keys == 0);
+    while (expiry_release(&own->expiry, &own->memory, BLOCKS_A_STEP) == 0 ||
+           items_release(&own->items, BLOCKS_A_STEP) == 0)
+        memory_step(&own->memory);
+    slab_init(&own->items.slab);
+    own->pages_bytes = 0;
     part->hidden = 0;
 }
 
@@ -63,6 +78,7 @@ void kv_overlay_begin(struct kv_overlay *overlay, const struct kv *kv, uint64_t 
     const struct store *store = kv->store;
 
     assert(!overlay->has_begun && clock_ms >= TOMBSTONE_MS);
+    assert(overlay->own->items.key_hash.k0 == kv->items.key_hash.k0);
     overlay->has_begun = true;
     overlay->pages_bytes = pages_held_bytes(kv->items.pages);
     for (uint32_t i = 0; i < KV_DATABASES; i++) {
@@ -104,15 +120,18 @@ struct kv_overlay_bytes kv_overlay_bytes(const struct kv_overlay *overlay)
 /* -- Ops --------------------------------------------------------------------------------------- */
 
 /* Adds the key to the overlay's own store, unless it is there. If `is_new`, it is copied from the
- * real store; otherwise, or if it does not exist there, it is added as a tombstone. */
-static void note_key(struct overlay_part *part, const struct kv_argument *key, bool is_new)
+ * real store; otherwise, or if it does not exist there, it is added as a tombstone. Sets the key's
+ * slot and hash, which are the same in both stores. */
+static void note_key(struct overlay_part *part, struct kv_key *key, bool is_new)
 {
-    struct place place = kv_find_place(part->own, key->bytes, key->size);
+    struct place place = kv_find_key(part->own, key);
     struct found found;
 
+    key->slot = place.slot;
+    key->hash = place.hash;
     if (place.link != NULL)
         return;
-    bool is_there = is_new && !part->is_cleared && op_find(part->kv, key, &found);
+    bool is_there = is_new && !part->is_cleared && op_find_key(part->kv, key, &found);
     part->hidden += is_there;
     if (!is_there)
         found.item = (struct kv_item){
@@ -124,36 +143,49 @@ static void note_key(struct overlay_part *part, const struct kv_argument *key, b
         };
     const struct collection_value value = kv_collection_of(&found.item);
     collection_hold(part->own->items.pages, &value);
-    kv_borrow_item(part->own, &place, &found.item);
+    kv_write_item(part->own, &place, &found.item);
     part->slots[place.slot / 64] |= UINT64_C(1) << place.slot % 64;
 }
 
-static void note_keys(struct kv_overlay *overlay, const struct kv_op *op, bool are_new)
+/* Returns the op with the slot and hash of its first key. */
+static struct kv_op note_keys(struct kv_overlay *overlay, const struct kv_op *op, bool are_new)
 {
+    const struct kv_op_def *def = kv_op_def(op->opcode);
+    const uint32_t end = def->arguments.repeats_key ? op->count : def->arguments.keys;
+    struct kv_op noted = *op;
     struct kv_argument argument;
     size_t offset = 0;
 
-    for (uint32_t i = 0; kv_op_next(op, &offset, &argument); i++) {
+    for (uint32_t i = 0; i < end && kv_op_next(op, &offset, &argument); i++) {
+        struct kv_key key = { argument.bytes, argument.size, .slot = op->slot,
+                              .hash = i == 0 ? op->key_hash : 0 };
         memory_step(&overlay->own->memory);
-        if (kv_op_has_key_at(op, i))
-            note_key(&overlay->parts[op_key_database(op, i)], &argument, are_new);
+        if (!op_def_has_key_at(def, i))
+            continue;
+        note_key(&overlay->parts[op_key_database(op, i)], &key, are_new);
+        if (i == 0) {
+            noted.slot = key.slot;
+            noted.key_hash = key.hash;
+        }
     }
+    return noted;
 }
 
 uint64_t kv_overlay_version(struct kv_overlay *overlay, uint32_t database,
-                            const struct kv_argument *key)
+                            const struct kv_argument *argument)
 {
     struct overlay_part *part = &overlay->parts[database];
+    struct kv_key key = { argument->bytes, argument->size, .database = database };
     struct found found;
 
-    note_key(part, key, true);
-    (void)op_find(part->own, key, &found);
+    note_key(part, &key, true);
+    (void)op_find_key(part->own, &key, &found);
     return found.item.version;
 }
 
-void kv_overlay_cost(struct kv_overlay *overlay, const struct kv_op *op, struct kv_cost *cost)
+void kv_overlay_cost(struct kv_overlay *overlay, struct kv_op *op, struct kv_cost *cost)
 {
-    note_keys(overlay, op, true);
+    *op = note_keys(overlay, op, true);
     if (kv_op_has_flag(op, OP_SEARCHES_KEYSPACE))
         *cost = (struct kv_cost){ 0 };
     else
@@ -209,6 +241,20 @@ static void search(struct kv_overlay *overlay, const struct kv_op *op,
         overlay_scan(part, &there, listener);
 }
 
+/* All keys that the op names are there, so it adds none. Those that it removes become tombstones. */
+static void apply_to_keys(struct kv_overlay *overlay, const struct kv_op *op,
+                          const struct kv_listener *listener)
+{
+    const struct kv_op noted = note_keys(overlay, op, true);
+    const struct kv *one = overlay->parts[op->database].own;
+    const struct kv *other = overlay->parts[op_key_database(op, 1)].own;
+    const uint64_t keys = one->keys + other->keys;
+
+    kv_op_apply(overlay->own, &noted, listener);
+    if (one->keys + other->keys != keys)
+        (void)note_keys(overlay, &noted, false);
+}
+
 void kv_overlay_apply(struct kv_overlay *overlay, const struct kv_op *op,
                       const struct kv_listener *listener)
 {
@@ -222,8 +268,6 @@ void kv_overlay_apply(struct kv_overlay *overlay, const struct kv_op *op,
     } else if (op->opcode == KV_OP_SWAPDB) {
         swap(overlay, op, listener);
     } else {
-        note_keys(overlay, op, true);
-        kv_op_apply(overlay->own, op, listener);
-        note_keys(overlay, op, false);
+        apply_to_keys(overlay, op, listener);
     }
 }

@@ -15,7 +15,7 @@
 struct kv_overlay; /* opaque */
 
 /* Creates an overlay that can be used again and again. It takes half a MiB for each database
- * whose keys it has looked up. Any `hash_key` will do. */
+ * whose keys it has looked up. `hash_key` is that of the stores that it will borrow. */
 struct kv_overlay *kv_overlay_new(const struct kv_allocator *allocator, const uint8_t *hash_key);
 void kv_overlay_free(struct kv_overlay *overlay); /* accepts NULL */
 
@@ -39,8 +39,9 @@ uint64_t kv_overlay_version(struct kv_overlay *overlay, uint32_t database,
 uint64_t kv_overlay_work(const struct kv_overlay *overlay);
 
 /* kv_overlay_cost() is kv_op_cost() for the overlay's next op; for SCAN and the like, the size of
- * the reply is known only when it runs. kv_overlay_apply() executes an op. It accepts neither
+ * the reply is known only when it runs. It leaves the hash of the first key in the op, so that it is
+ * computed only once. kv_overlay_apply() executes an op. It accepts neither
  * KV_OP_MULTI nor KV_OP_SET_UNIX_TIME, nor KV_OP_KEYS, for which callers use SCAN. */
-void kv_overlay_cost(struct kv_overlay *overlay, const struct kv_op *op, struct kv_cost *cost);
+void kv_overlay_cost(struct kv_overlay *overlay, struct kv_op *op, struct kv_cost *cost);
 void kv_overlay_apply(struct kv_overlay *overlay, const struct kv_op *op,
                       const struct kv_listener *listener);

@@ -310,6 +310,12 @@ static void long_reserve(struct items *items, struct item_long *item, uint32_t v
     item->head.flags |= FLAG_SPARE_CAPACITY;
 }
 
+static uint64_t hash_chunks(const struct items *items, const uint8_t *value, size_t size,
+                            size_t from, size_t to)
+{
+    return items->has_no_digests ? 0 : chunk_hash(&items->value_hash, value, size, from, to);
+}
+
 void item_change(struct items *items, uint32_t item, const struct item_change *change)
 {
     struct item_long *changed = long_of(head_of(items, item));
@@ -330,14 +336,14 @@ void item_change(struct items *items, uint32_t item, const struct item_change *c
     uint64_t hash = get64(changed->value_hash);
     bool was_chunk_hashed = (changed->head.flags & FLAG_CHUNK_HASHED) != 0;
     if (was_chunk_hashed)
-        hash -= chunk_hash(&items->value_hash, value, old_size, from, to);
+        hash -= hash_chunks(items, value, old_size, from, to);
     memset(value + old_size, 0, change->value_size - old_size);
     copy(value + change->offset, change->bytes, change->size);
     changed->value_size = change->value_size;
     if (was_chunk_hashed)
-        hash += chunk_hash(&items->value_hash, value, change->value_size, from, to);
+        hash += hash_chunks(items, value, change->value_size, from, to);
     else
-        hash = chunk_hash(&items->value_hash, value, change->value_size, 0, change->value_size);
+        hash = hash_chunks(items, value, change->value_size, 0, change->value_size);
     put64(changed->value_hash, hash);
     changed->head.flags |= FLAG_CHUNK_HASHED;
 }

@@ -112,6 +112,8 @@ static uint64_t expires_ms_of(const struct kv *kv, const struct item_view *view)
 static uint64_t stored_digest(const struct kv *kv, uint32_t item, const struct item_view *view,
                               uint64_t key_hash)
 {
+    if (kv->items.has_no_digests)
+        return 0;
     const struct digest_item digest = {
         .key_hash = key_hash,
         .value_hash = item_value_hash(&kv->items, item),
@@ -214,6 +216,20 @@ static void replace_item(struct kv *kv, struct place *place, const struct item_c
     }
 }
 
+static uint64_t hash_value(const struct kv *kv, const struct kv_item *item)
+{
+    const struct collection_value value = kv_collection_of(item);
+
+    if (kv->items.has_no_digests)
+        return 0;
+    if (item->is_large)
+        return collection_hash(kv->items.pages, &value);
+    if (item->is_chunk_hashed)
+        return chunk_hash(&kv->items.value_hash, item->value, item->value_size, 0,
+                          item->value_size);
+    return siphash_bytes(&kv->items.value_hash, item->value, item->value_size);
+}
+
 /* An item as the store keeps it, and its digest. */
 struct written {
     struct item_content content;
@@ -221,9 +237,10 @@ struct written {
 };
 
 static struct written written_as(struct kv *kv, const struct place *place,
-                                 const struct kv_item *item, uint64_t value_hash)
+                                 const struct kv_item *item)
 {
     assert(kv_item_is_valid(item));
+    const uint64_t value_hash = hash_value(kv, item);
     const struct digest_item digest = {
         .key_hash = place->hash,
         .value_hash = value_hash,
@@ -255,20 +272,8 @@ static struct written written_as(struct kv *kv, const struct place *place,
             .expires = item->expires_ms != 0,
             .is_chunk_hashed = item->is_chunk_hashed,
         },
-        .digest = digest_item(&kv->digest_key, &digest),
+        .digest = kv->items.has_no_digests ? 0 : digest_item(&kv->digest_key, &digest),
     };
-}
-
-static uint64_t hash_value(const struct kv *kv, const struct kv_item *item)
-{
-    const struct collection_value value = kv_collection_of(item);
-
-    if (item->is_large)
-        return collection_hash(kv->items.pages, &value);
-    if (item->is_chunk_hashed)
-        return chunk_hash(&kv->items.value_hash, item->value, item->value_size, 0,
-                          item->value_size);
-    return siphash_bytes(&kv->items.value_hash, item->value, item->value_size);
 }
 
 uint64_t kv_open_item(struct kv *kv, const struct place *place, bool drops_value)
@@ -288,10 +293,9 @@ uint64_t kv_open_item(struct kv *kv, const struct place *place, bool drops_value
     return stored_digest(kv, *place->link, &view, place->hash);
 }
 
-static void close_item(struct kv *kv, struct place *place, const struct kv_item *item,
-                       uint64_t value_hash, uint64_t old)
+static void close_item(struct kv *kv, struct place *place, const struct kv_item *item, uint64_t old)
 {
-    const struct written new = written_as(kv, place, item, value_hash);
+    const struct written new = written_as(kv, place, item);
 
     if (item->value_size >= MEMORY_STEP_BYTES)
         kv_step(kv, item->value_size);
@@ -310,7 +314,7 @@ static void close_item(struct kv *kv, struct place *place, const struct kv_item 
 void kv_close_item(struct kv *kv, struct place *place, const struct kv_item *item, uint64_t old)
 {
     if (item != NULL) {
-        close_item(kv, place, item, hash_value(kv, item), old);
+        close_item(kv, place, item, old);
     } else if (place->link != NULL) {
         remove_item(kv, place);
         change_digest(kv, place->slot, old, 0);
@@ -319,7 +323,7 @@ void kv_close_item(struct kv *kv, struct place *place, const struct kv_item *ite
 
 uint32_t kv_put_item(struct kv *kv, const struct place *place, const struct kv_item *item)
 {
-    const struct written new = written_as(kv, place, item, hash_value(kv, item));
+    const struct written new = written_as(kv, place, item);
     kv_make_slots(kv);
     kv->slots[place->slot].digest += new.digest;
     return put_item(kv, &new.content, item->expires_ms);
@@ -362,15 +366,6 @@ void kv_change_item(struct kv *kv, struct place *place, const struct kv_change *
     kv->has_added = false;
     if (kv->store->value_size_max < change->value.value_size)
         kv->store->value_size_max = change->value.value_size;
-}
-
-/* A value that is too long for a slab block stores its hash, so 0 will do. For a shorter one the
- * hash is computed from the value whenever it is needed. */
-void kv_borrow_item(struct kv *kv, struct place *place, const struct kv_item *item)
-{
-    const bool is_short = item->value_size <= SLAB_BLOCK_MAX;
-
-    close_item(kv, place, item, is_short ? hash_value(kv, item) : 0, kv_open_item(kv, place, true));
 }
 
 uint64_t kv_expires_ms(uint64_t clock_ms, uint64_t ttl_ms)

@@ -29,6 +29,15 @@ struct kv *kv_new(const struct kv_allocator *allocator, const uint8_t *hash_key)
     return store->databases;
 }
 
+struct kv *kv_new_without_digests(const struct kv_allocator *allocator, const uint8_t *hash_key)
+{
+    struct kv *kv = kv_new(allocator, hash_key);
+
+    for (uint32_t i = 0; i < KV_ALL_DATABASES; i++)
+        kv_database_of(kv, i)->items.has_no_digests = true;
+    return kv;
+}
+
 void kv_free(struct kv *kv)
 {
     while (kv != NULL)

@@ -165,6 +165,9 @@ static inline uint64_t kv_pages_size(const struct kv *kv, const struct kv_item *
     return item->is_large ? collection_memory(kv->items.pages, &value) : 0;
 }
 
+/* kv_new() for a store that is never compared or saved, such as an overlay's. It hashes no value. */
+struct kv *kv_new_without_digests(const struct kv_allocator *allocator, const uint8_t *hash_key);
+
 /* The result of looking up a key: its slot and hash, and its item if it exists. */
 struct place {
     const uint8_t *key;
@@ -193,9 +196,6 @@ void kv_write_item(struct kv *kv, struct place *place, const struct kv_item *ite
  * removes the key. */
 uint64_t kv_open_item(struct kv *kv, const struct place *place, bool drops_value);
 void kv_close_item(struct kv *kv, struct place *place, const struct kv_item *item, uint64_t old);
-/* Like kv_write_item(), but does not hash a long value, which is referenced and not copied. For
- * stores whose digests are never compared, such as overlays. */
-void kv_borrow_item(struct kv *kv, struct place *place, const struct kv_item *item);
 
 /* Changes a part of a value that is longer than CHUNK_HASH_BYTES, and its version and expiry. The cost
  * is that of the change (item_change()). */

@@ -1,11 +1,13 @@
 /* A draft tells what the same calls do when they are carried out for real, and leaves the store as it is. */
 #include <check.h>
 #include <inttypes.h>
+#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
 #include "kv/kv.h"
 #include "kv/overlay/overlay.h"
+#include "kv/store/state.h"
 #include "tests/sim/rules/kv_result.h"
 #include "tests/unit/kv_counting_allocator.h"
 #include "tests/unit/kv_op_text.h"
@@ -228,6 +230,50 @@ START_TEST(large_values_are_not_copied)
 }
 END_TEST
 
+static uint32_t breaths;
+
+static void count_breath(void *context)
+{
+    (void)context;
+    breaths++;
+}
+
+/* Short and long items, large collections and tombstones, in one slot and in many. */
+START_TEST(the_end_gives_all_back_in_steps)
+{
+    struct counting counting = { 0 };
+    struct kv_allocator allocator = counting_allocator(&counting);
+    char text[400];
+
+    allocator.breathe = count_breath;
+    allocator.breath_steps = 100;
+    struct kv *kv = kv_new(&allocator, twin_hash_key);
+    struct kv_overlay *overlay = kv_overlay_new(&allocator, twin_hash_key);
+    const uint64_t empty = kv_overlay_bytes(overlay).keys;
+    kv_begin(kv, 1);
+    for (int round = 0; round < 2; round++) {
+        kv_overlay_begin(overlay, kv, 1);
+        for (int i = 0; i < 3000; i++) {
+            snprintf(text, sizeof text, "GET %s%d", i % 2 == 0 ? "{one}" : "", i);
+            tell(overlay, text, "null");
+            snprintf(text, sizeof text, i % 3 == 0 ? "APPEND %0300d x" : "APPEND short%d x", i);
+            tell(overlay, text, "1");
+            snprintf(text, sizeof text, "SADD set %d", i);
+            tell(overlay, text, "1");
+        }
+        ck_assert_uint_gt(kv_overlay_bytes(overlay).pages, 0);
+        breaths = 0;
+        kv_overlay_end(overlay);
+        ck_assert_uint_gt(breaths, 10);
+        ck_assert_uint_eq(kv_overlay_bytes(overlay).keys, empty);
+        ck_assert_uint_ne(kv->store->pages.dropped, 0); /* the set's root */
+    }
+    kv_overlay_free(overlay);
+    kv_free(kv);
+    ck_assert_uint_eq(counting.blocks, 0);
+}
+END_TEST
+
 int main(void)
 {
     TCase *tc = tcase_create("draft");
@@ -237,6 +283,7 @@ int main(void)
     tcase_add_test(tc, databases_are_exchanged_and_cleared);
     tcase_add_test(tc, keys_that_die_meanwhile_are_not_found);
     tcase_add_test(tc, large_values_are_not_copied);
+    tcase_add_test(tc, the_end_gives_all_back_in_steps);
 
     Suite *suite = suite_create("kv_draft");
     suite_add_tcase(suite, tc);

@@ -283,8 +283,9 @@ static void check_overlay(struct node *node)
             "ERR the script has used too many keys: the limit is StoreBytes, and at least 1 GiB";
 }
 
-void node_script_execute(struct node *node, const struct kv_op *op, struct buffer *reply)
+void node_script_execute(struct node *node, const struct kv_op *given, struct buffer *reply)
 {
+    struct kv_op copy = *given, *op = &copy; /* the overlay notes the hash of its key */
     struct node_script_run *run = &node->scripts.run;
     struct collector collector = { node->clients, &run->budget, reply,
                                    reply->size + node_reply_room(node, reply) };
