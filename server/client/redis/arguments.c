@@ -95,6 +95,13 @@ static void reserve(struct command_scratch *scratch, size_t more)
 
 void command_scratch_release(struct command_scratch *scratch)
 {
+    for (size_t i = 0; i < COMMAND_WORDS_LISTS; i++) {
+        while (scratch->words[i] != NULL) {
+            struct command_words *words = scratch->words[i];
+            scratch->words[i] = words->next;
+            free(words);
+        }
+    }
     free(scratch->bytes);
     *scratch = (struct command_scratch){ 0 };
 }

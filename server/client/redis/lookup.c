@@ -1,6 +1,7 @@
 #include "server/client/redis/lookup.h"
 
 #include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
 
 #include "server/client/auth/acl.h"
@@ -72,10 +73,16 @@ uint32_t command_flags(const struct command *command)
 const struct command_words *command_words(const struct command *command,
                                           struct command_scratch *scratch)
 {
-    struct command_words *words = &scratch->words[(uint8_t)command->name[0] % COMMAND_WORDS_KEPT];
+    struct command_words **link = &scratch->words[(uint8_t)command->name[0] % COMMAND_WORDS_LISTS];
 
-    words_parse(words, command->words);
-    return words;
+    for (; *link != NULL; link = &(*link)->next)
+        if ((*link)->text == command->words)
+            return *link;
+    *link = malloc(sizeof **link);
+    if (*link == NULL)
+        abort();
+    words_parse(*link, command->words);
+    return *link;
 }
 
 /* Whether the only arguments are a key, and for SET a value. */

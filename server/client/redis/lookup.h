@@ -35,7 +35,7 @@
 #define COMMAND_AT_ONCE 0x100u    /* not queued between MULTI and EXEC */
 #define COMMAND_SUBSCRIBER 0x200u /* allowed to subscribers in RESP 2 */
 
-#define COMMAND_WORDS_KEPT 8 /* most clients use the same few commands */
+#define COMMAND_WORDS_LISTS 32
 
 /* Memory for the current request. It grows, and is reused. All zero: empty. */
 struct command_scratch {
@@ -44,7 +44,8 @@ struct command_scratch {
     struct kv_op op;
     struct steps *steps; /* those of the input */
     int64_t wait_ms;     /* see struct request; -1: the command does not wait */
-    struct command_words words[COMMAND_WORDS_KEPT]; /* parsed words of the last commands */
+    /* The parsed words of all commands so far, by the first letter of their names. */
+    struct command_words *words[COMMAND_WORDS_LISTS];
     char error[384];
     struct kv_argument denied; /* what the user has no right to, if that is the error */
 };

@@ -210,8 +210,6 @@ static void find_keys(struct command_words *words)
 
 void words_parse(struct command_words *words, const char *text)
 {
-    if (words->text == text)
-        return;
     *words = (struct command_words){ .text = text };
     (void)parse_parts(words, text);
     words->arity = 1 + (int)least(words, 0, words->count);

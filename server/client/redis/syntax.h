@@ -49,6 +49,7 @@ struct part {
 
 struct command_words {
     const char *text; /* the row's `words` */
+    struct command_words *next; /* in a list of struct command_scratch */
     uint8_t count, word_count, number_count;
     struct part parts[WORDS_PARTS_MAX];
     /* As in COMMAND: positions include the command's name. Negative numbers: a minimum, or from the
@@ -57,7 +58,7 @@ struct command_words {
     int key_count; /* the argument with the number of keys; 0: none */
 };
 
-/* Parses a row's words, unless `words` already has them. */
+/* Parses a row's words. */
 void words_parse(struct command_words *words, const char *text);
 
 struct command;
