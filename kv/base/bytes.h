@@ -1,16 +1,21 @@
-/* Little-endian numbers, on any machine.
- *
- * The loops are unrolled so that GCC 12 makes a single load or store of a number whose size it
- * knows. */
+/* Little-endian numbers, on any machine. */
 #pragma once
 
 #include <stddef.h>
 #include <stdint.h>
+#include <string.h>
+
+/* Then memcpy() is a single load or store. GCC 12 finds that in a loop over bytes only sometimes. */
+#define BYTES_ARE_NATIVE(size) \
+    (__BYTE_ORDER__ == __ORDER_LITTLE_ENDIAN__ && __builtin_constant_p(size))
 
 /* Stores the low `size` bytes of `value`. */
 static inline void bytes_store(uint8_t *bytes, size_t size, uint64_t value)
 {
-#pragma GCC unroll 8
+    if (BYTES_ARE_NATIVE(size)) {
+        memcpy(bytes, &value, size);
+        return;
+    }
     for (size_t i = 0; i < size; i++)
         bytes[i] = (uint8_t)(value >> 8 * i);
 }
@@ -18,7 +23,11 @@ static inline void bytes_store(uint8_t *bytes, size_t size, uint64_t value)
 static inline uint64_t bytes_load(const uint8_t *bytes, size_t size)
 {
     uint64_t value = 0;
-#pragma GCC unroll 8
+
+    if (BYTES_ARE_NATIVE(size)) {
+        memcpy(&value, bytes, size);
+        return value;
+    }
     for (size_t i = 0; i < size; i++)
         value |= (uint64_t)bytes[i] << 8 * i;
     return value;
