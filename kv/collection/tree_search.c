@@ -48,10 +48,11 @@ uint32_t tree_offsets(const struct tree *tree, const uint8_t *bytes, uint32_t si
     return count;
 }
 
-/* Compares an element with a search point, like memcmp(): 0 if the point is just before it. */
-static int compare(const struct tree *tree, const uint8_t *element, const struct tree_point *point)
+/* Compares an element, which has this key, with a search point, like memcmp(): 0 if the point is just
+ * before it. */
+static int compare(const struct tree *tree, const uint8_t *element, uint64_t key,
+                   const struct tree_point *point)
 {
-    const uint64_t key = key_of(tree, element);
     if (key != point->key)
         return key < point->key ? -1 : 1;
     int order = 0;
@@ -75,7 +76,7 @@ static bool has_reached(const struct tree *tree, const struct branch *branch,
     const struct page *page = page_at(tree->pages, branch->page);
     while (page->level > 0)
         page = page_at(tree->pages, branch_at(page, 0)->page);
-    return compare(tree, page->content, point) <= 0;
+    return compare(tree, page->content, branch->key, point) <= 0;
 }
 
 static const uint8_t *set_spot(struct tree_spot *spot, uint32_t passed, uint32_t offset,
@@ -95,8 +96,8 @@ static const uint8_t *find_score(const struct tree *tree, const uint8_t *bytes, 
 
     for (; at < size; passed++) {
         const uint32_t score = at + string_size(bytes + at) + 1;
-        const int order =
-            bytes_load(bytes + score, 8) < point->key ? -1 : compare(tree, bytes + at, point);
+        const uint64_t key = bytes_load(bytes + score, 8);
+        const int order = key < point->key ? -1 : compare(tree, bytes + at, key, point);
         if (order >= 0)
             return set_spot(spot, passed, at, order == 0 ? bytes + at : NULL);
         at = score + 8;
@@ -104,46 +105,106 @@ static const uint8_t *find_score(const struct tree *tree, const uint8_t *bytes, 
     return set_spot(spot, passed, at, NULL);
 }
 
-/* The last bytes of a name, for a quick test of equality: names mostly differ at their ends. */
-static uint64_t end_of_name(const uint8_t *bytes, uint32_t size)
+/* The elements of a leaf, or packed ones, as far as a walk has come. */
+struct leaf_walk {
+    const uint8_t *bytes;
+    uint32_t size, count;
+    uint16_t offsets[PAGE_SIZE_MAX + 1]; /* of each, and of the one after the last */
+};
+
+/* Walks to the element with this name, or to the end. `strings` is a constant in each copy of this
+ * loop. Names mostly differ at their ends, so those are compared first: the bytes of `end_size`. */
+static inline __attribute__((always_inline)) bool
+walk_to_name(struct leaf_walk *elements, uint32_t strings, const struct kv_argument *name,
+             uint32_t end_size)
 {
-    return size >= 8 ? bytes_load(bytes + size - 8, 8) : bytes[size - 1];
+    const uint8_t *bytes = elements->bytes;
+    const uint32_t size = elements->size, mark = end_size > 0 ? name->size : UINT32_MAX;
+    const uint64_t end = end_size > 0 ? bytes_load(name->bytes + mark - end_size, end_size) : 0;
+    size_t at = 0, count = 0;
+
+    while (at < size) {
+        const uint8_t *element = bytes + at;
+        if (*element == mark && bytes_load(element + 1 + mark - end_size, end_size) == end &&
+            memcmp(element + 1, name->bytes, mark) == 0)
+            break;
+        elements->offsets[count++] = (uint16_t)at;
+        at += *element == mark ? 1 + mark : string_size(element);
+        if (strings == 2)
+            at += string_size(bytes + at);
+    }
+    elements->count = (uint32_t)count;
+    elements->offsets[count] = (uint16_t)at;
+    return at < size;
+}
+
+static bool walk_to_point(const struct tree *tree, struct leaf_walk *elements,
+                          const struct tree_point *point)
+{
+    const struct kv_argument *name = point->name;
+
+    if (point->is_after || name == NULL || name->size == 0 || name->size > STRING_SHORT_MAX)
+        return walk_to_name(elements, tree->strings, name, 0);
+    if (name->size < 8)
+        return walk_to_name(elements, tree->strings, name, 1);
+    return tree->strings == 1 ? walk_to_name(elements, 1, name, 8)
+                              : walk_to_name(elements, 2, name, 8);
+}
+
+/* The keys between which all of a page's lie. */
+struct key_range {
+    uint64_t low, high;
+};
+
+/* Which of `count` elements to compare next. Hashes are spread evenly, and each comparison computes
+ * one: so a guess by the key, which takes 3 of them in a leaf of 40 elements where halving takes 5.4. */
+static uint32_t guess(const struct tree *tree, const struct key_range *keys, uint64_t key, uint32_t count)
+{
+    if (tree->order != BY_NAME || key < keys->low || key > keys->high)
+        return count / 2;
+    const uint64_t keys_for_each = ((keys->high - keys->low) / 2) / count + 1; /* halves: no overflow */
+    return (uint32_t)((key - keys->low) / 2 / keys_for_each);
 }
 
 /* Looks for an equal name first, which needs no hashing. Only if there is none does it search by
  * key for the position to insert at. */
-const uint8_t *tree_find_in(const struct tree *tree, const uint8_t *bytes, uint32_t size,
-                            const struct tree_point *point, struct tree_spot *spot)
+static const uint8_t *find_in(const struct tree *tree, const uint8_t *bytes, uint32_t size,
+                              struct key_range keys, const struct tree_point *point,
+                              struct tree_spot *spot)
 {
-    const struct kv_argument *name = point->name;
-    const bool may_be_here =
-        !point->is_after && name != NULL && name->size > 0 && name->size <= STRING_SHORT_MAX;
-    const uint32_t mark = may_be_here ? name->size : UINT32_MAX;
-    const uint64_t end = may_be_here ? end_of_name(name->bytes, mark) : 0;
-    uint16_t offsets[PAGE_SIZE_MAX + 1];
+    struct leaf_walk elements;
+    const uint16_t *offsets = elements.offsets;
     const uint8_t *found = NULL;
-    uint32_t low = 0, high = 0;
 
     if (tree->order == BY_SCORE)
         return find_score(tree, bytes, size, point, spot);
-    for (uint32_t i = 0; i < size; i += tree_size(tree, bytes + i)) {
-        if (bytes[i] == mark && end_of_name(bytes + i + 1, mark) == end &&
-            memcmp(bytes + i + 1, name->bytes, mark) == 0)
-            return set_spot(spot, high, i, bytes + i);
-        offsets[high++] = (uint16_t)i;
-    }
-    offsets[high] = (uint16_t)size;
+    elements.bytes = bytes;
+    elements.size = size;
+    const bool is_here = walk_to_point(tree, &elements, point);
+    uint32_t low = 0, high = elements.count;
+    if (is_here)
+        return set_spot(spot, high, offsets[high], bytes + offsets[high]);
     while (low < high) {
-        uint32_t middle = (low + high) / 2;
-        int order = compare(tree, bytes + offsets[middle], point);
+        const uint32_t middle = low + guess(tree, &keys, point->key, high - low);
+        const uint64_t key = key_of(tree, bytes + offsets[middle]);
+        const int order = compare(tree, bytes + offsets[middle], key, point);
         if (order == 0)
             found = bytes + offsets[middle];
-        if (order < 0)
+        if (order < 0) {
             low = middle + 1;
-        else
+            keys.low = key;
+        } else {
             high = middle;
+            keys.high = key;
+        }
     }
     return set_spot(spot, low, offsets[low], found);
+}
+
+const uint8_t *tree_find_in(const struct tree *tree, const uint8_t *bytes, uint32_t size,
+                            const struct tree_point *point, struct tree_spot *spot)
+{
+    return find_in(tree, bytes, size, (struct key_range){ 0, UINT64_MAX }, point, spot);
 }
 
 /* Loads all of a page into the processor's caches at once, instead of line after line. */
@@ -173,12 +234,16 @@ const uint8_t *tree_find(const struct tree *tree, const struct tree_point *point
     if (tree->root.page == 0)
         return set_spot(spot, 0, 0, NULL);
     const struct page *page = page_at(tree->pages, tree->root.page);
+    struct key_range keys = { 0, UINT64_MAX };
     while (page->level > 0) {
         const uint32_t step = find_branch(tree, page, point);
+        keys.low = branch_at(page, step)->key;
+        if (step < last_branch(page))
+            keys.high = branch_at(page, step + 1)->key;
         spot->steps[page->level] = (uint8_t)step;
         page = fetch(tree->pages, branch_at(page, step)->page);
     }
-    return tree_find_in(tree, page->content, page->size, point, spot);
+    return find_in(tree, page->content, page->size, keys, point, spot);
 }
 
 uint32_t tree_rank(const struct tree *tree, const struct tree_spot *spot)
