@@ -17,8 +17,9 @@ from workloads import Jobs, Load
 JOBS, REQUESTS, ROUNDS_MAX = 300, 2400, 200
 # Or each byte that the C library copies by `rep movsb` counts as an instruction.
 TUNABLES = "glibc.cpu.x86_rep_movsb_threshold=0x7fffffff:glibc.cpu.x86_rep_stosb_threshold=0x7fffffff"
-# An idle server does next to nothing.
-RAFTKV_SETTINGS = {"HeartbeatMs": 5000, "ElectionMinMs": 10000, "ElectionMaxMs": 10000}
+# An idle server does next to nothing, and none saves its data: that would be counted with the next load.
+RAFTKV_SETTINGS = {"HeartbeatMs": 5000, "ElectionMinMs": 10000, "ElectionMaxMs": 10000,
+                   "Limits": {"SnapshotLogBytes": 1 << 40}}
 RIVAL_SETTINGS = ["--hz", 1, "--dynamic-hz", "no", "--auto-aof-rewrite-percentage", 0]
 
 
