@@ -42,6 +42,17 @@ static bool choose_id(const struct kv *kv, const struct op_context *ctx,
     return false;
 }
 
+/* To remove a hundred entries costs little more than to remove one. The sizes are those of a node of
+ * Redis's streams. */
+static uint32_t batch_of(const struct stream *stream)
+{
+    const struct collection *elements = &stream->opened.elements;
+    const uint64_t batch =
+        (uint64_t)XTRIM_BATCH_BYTES * collection_count(elements) / collection_bytes(elements);
+
+    return batch > XTRIM_BATCH ? XTRIM_BATCH : batch < 1 ? 1 : (uint32_t)batch;
+}
+
 /* Removes the oldest entries, by MAXLEN or by the MINID in `least`, and at most LIMIT of them.
  * Returns how many. */
 static uint32_t trim(struct kv *kv, const struct op_context *ctx, struct stream *stream,
@@ -52,13 +63,16 @@ static uint32_t trim(struct kv *kv, const struct op_context *ctx, struct stream 
 
     if (!op_has(ctx, XTRIM_MAXLEN) && least->size == 0)
         return 0;
-    const uint32_t first = stream_first(stream), count = stream_entries(stream);
+    const uint32_t first = stream_first(stream);
+    const uint32_t count = collection_count(&stream->opened.elements) - first;
     if (op_has(ctx, XTRIM_MAXLEN)) {
         removed = count > kept ? count - (uint32_t)kept : 0;
     } else {
         const struct stream_id id = stream_read_id(least);
         removed = stream_before_id(stream, &id) - first;
     }
+    if (op_has(ctx, XTRIM_ABOUT) && removed < count)
+        removed -= removed % batch_of(stream);
     removed = most > 0 && removed > most ? (uint32_t)most : removed;
     if (removed == 0)
         return 0;
@@ -131,9 +145,10 @@ static bool xadd_is_valid(const struct kv_op *op)
  * XTRIM does. */
 OP_DEFINE(XADD, LEVEL(4), ACL(OP_WRITES), .name = "xadd", .types = OP_TYPE_STREAM,
           .flags = OP_DENYOOM, .arguments = { .keys = 1, .values = 2, .repeat = 2 },
-          .numbers = { OP_NATURAL, OP_NATURAL }, .options = XTRIM_MAXLEN | XADD_NOMKSTREAM,
-          .is_valid = xadd_is_valid, .apply = xadd, .cost = xadd_cost,
-          .event = { KV_EVENT_STREAM, "xadd" }, .wakes = { .on = OP_ON_GROUP });
+          .numbers = { OP_NATURAL, OP_NATURAL },
+          .options = XTRIM_MAXLEN | XTRIM_ABOUT | XADD_NOMKSTREAM, .is_valid = xadd_is_valid,
+          .apply = xadd, .cost = xadd_cost, .event = { KV_EVENT_STREAM, "xadd" },
+          .wakes = { .on = OP_ON_GROUP });
 
 static void xtrim(struct kv *kv, const struct op_context *ctx)
 {
@@ -154,8 +169,8 @@ static bool xtrim_is_valid(const struct kv_op *op)
 /* XTRIM key minid (empty: none); MAXLEN, LIMIT (0: none) -> how many entries were removed. */
 OP_DEFINE(XTRIM, LEVEL(4), ACL(OP_WRITES), .name = "xtrim", .types = OP_TYPE_STREAM,
           .arguments = { .keys = 1, .values = 1 }, .numbers = { OP_NATURAL, OP_NATURAL },
-          .options = XTRIM_MAXLEN, .is_valid = xtrim_is_valid, .apply = xtrim, .cost = cost_remove,
-          .event = { KV_EVENT_STREAM, "xtrim" });
+          .options = XTRIM_MAXLEN | XTRIM_ABOUT, .is_valid = xtrim_is_valid, .apply = xtrim,
+          .cost = cost_remove, .event = { KV_EVENT_STREAM, "xtrim" });
 
 static void xdel(struct kv *kv, const struct op_context *ctx)
 {

@@ -7,6 +7,12 @@
 
 #define XADD_NOMKSTREAM 0x0002u
 #define XTRIM_MAXLEN 0x0800u /* also of XADD */
+/* "~", also of XADD, from feature level 5 on. Entries are removed in whole batches, unless all are due.
+ * A batch has XTRIM_BATCH entries; or fewer, at least one, that have XTRIM_BATCH_BYTES at the average
+ * size of the stream's elements. LIMIT applies after that. */
+#define XTRIM_ABOUT 0x0004u
+#define XTRIM_BATCH 100u
+#define XTRIM_BATCH_BYTES 4096u
 #define XSETID_ENTRIESADDED 0x0800u
 #define XRANGE_REV 0x0200u
 /* For a client that blocks if there is no entry: the reply is then an array with the id after which to

@@ -96,6 +96,50 @@ static void op(struct kv *kv, enum kv_opcode opcode, const struct kv_argument *a
     kv_op_apply(kv, &made, NULL);
 }
 
+static void note_number(void *context, const struct kv_reply *reply)
+{
+    *(int64_t *)context = reply->number;
+}
+
+static const struct {
+    uint16_t options;
+    uint32_t value_size;
+    int64_t kept, limit, removed; /* of 1000 entries */
+} trims[] = {
+    { 0, 1, 999, 0, 1 },
+    { XTRIM_ABOUT, 1, 901, 0, 0 },
+    { XTRIM_ABOUT, 1, 900, 0, 100 },
+    { XTRIM_ABOUT, 1, 444, 0, 500 },
+    { XTRIM_ABOUT, 1, 1, 0, 900 },
+    { XTRIM_ABOUT, 1, 0, 0, 1000 },
+    { XTRIM_ABOUT, 1, 444, 30, 30 },
+    { XTRIM_ABOUT, 1, 950, 30, 0 },
+    { XTRIM_ABOUT, 1000, 990, 0, 8 },
+    { XTRIM_ABOUT, 5000, 999, 0, 1 },
+};
+
+START_TEST(about_trims_whole_batches)
+{
+    static const uint8_t any_key[KV_HASH_KEY_SIZE], value[5000];
+    struct counting counting = { 0 };
+    const struct kv_allocator allocator = counting_allocator(&counting);
+    struct kv *kv = kv_new(&allocator, any_key);
+    const struct kv_argument add[] = {
+        BYTES("jobs"), BYTES(""), BYTES(""), BYTES("f"), { value, trims[_i].value_size }
+    };
+    int64_t removed = -1;
+
+    kv_begin(kv, 1);
+    for (int i = 0; i < 1000; i++)
+        op(kv, KV_OP_XADD, add, 5, (int64_t[]){ 0, 0 });
+    struct kv_op trim = make(KV_OP_XTRIM, add, 2, (int64_t[]){ trims[_i].kept, trims[_i].limit });
+    trim.options |= trims[_i].options;
+    kv_op_apply(kv, &trim, &(struct kv_listener){ note_number, &removed });
+    ck_assert_int_eq(removed, trims[_i].removed);
+    kv_free(kv);
+}
+END_TEST
+
 /* Logs and snapshots outlive the program that wrote them. So these digests never change. */
 static const uint8_t hash_key[KV_HASH_KEY_SIZE] = "sixteen byte key";
 
@@ -389,6 +433,7 @@ int main(void)
                         (int)(sizeof(elements) / sizeof(elements[0])));
     tcase_add_loop_test(tc, a_log_means_the_same_for_ever, 0,
                         (int)(sizeof(pinned) / sizeof(pinned[0])));
+    tcase_add_loop_test(tc, about_trims_whole_batches, 0, (int)(sizeof(trims) / sizeof(trims[0])));
     tcase_add_test(tc, a_group_reads_the_highest_id_once);
     tcase_add_loop_test(tc, a_backlog_is_given_in_parts, 0,
                         (int)(sizeof(backlogs) / sizeof(backlogs[0])));

@@ -2,6 +2,7 @@
 #include <string.h>
 
 #include "kv/base/bytes.h"
+#include "kv/collection/pages.h"
 #include "kv/types/stream.h"
 #include "tests/unit/kv_twin_streams.h"
 
@@ -136,6 +137,18 @@ static void note_last(void)
     head[LAST_SEQ] = last.seq;
 }
 
+static uint32_t batch(void)
+{
+    uint64_t bytes = 0;
+    uint32_t count = 100;
+    for (uint32_t i = 0; i < stream.count; i++)
+        bytes += string_packed_size(stream.elements[i].name.size) +
+                 string_packed_size(stream.elements[i].value.size);
+    while (count > 1 && count * bytes > 4096u * stream.count)
+        count--;
+    return count;
+}
+
 static uint32_t trim(const struct seen *seen, const struct kv_argument *least)
 {
     const int64_t kept = seen->op->numbers[0], most = seen->op->numbers[1];
@@ -147,8 +160,12 @@ static uint32_t trim(const struct seen *seen, const struct kv_argument *least)
                         wanted = least->size > 0 ? id_of(least) : (struct id){ 0, 0 };
         bool is_old =
             has(seen, XTRIM_MAXLEN) ? stream.count - i > kept : compare_ids(&id, &wanted) < 0;
-        removed += is_old && (most == 0 || removed < most);
+        removed += is_old;
     }
+    while (has(seen, XTRIM_ABOUT) && removed < entries() && removed % batch() != 0)
+        removed--;
+    while (most != 0 && removed > most)
+        removed--;
     if (removed == 0)
         return 0;
     note_last();

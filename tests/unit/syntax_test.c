@@ -296,6 +296,19 @@ START_TEST(special_functions_make_the_call)
 }
 END_TEST
 
+/* Nodes below level 5 do not know the option. */
+START_TEST(about_trims_exactly_until_all_nodes_are_new)
+{
+    static const char *const lines[] = { "xtrim k maxlen ~ 5", "xadd k maxlen ~ 5 * f v" };
+    char text[TEXT_SIZE];
+
+    ask(NULL, lines[_i], ENTRY_LEVEL_DATABASES, text);
+    ck_assert_msg(strncmp(text, "800 5 0 k", 9) == 0, "%s", text);
+    ask(NULL, lines[_i], ENTRY_LEVEL_0_3, text);
+    ck_assert_msg(strncmp(text, "804 5 0 k", 9) == 0, "%s", text);
+}
+END_TEST
+
 /* -- All rows ------------------------------------------------------------------------------------------ */
 
 START_TEST(hyperloglog_is_kept_from_older_nodes)
@@ -335,6 +348,7 @@ int main(void)
                         (int)(sizeof old / sizeof old[0]));
     tcase_add_loop_test(tcase, special_functions_make_the_call, 0,
                         (int)(sizeof special / sizeof special[0]));
+    tcase_add_loop_test(tcase, about_trims_exactly_until_all_nodes_are_new, 0, 2);
     tcase_add_test(tcase, hyperloglog_is_kept_from_older_nodes);
     tcase_add_test(tcase, rows_are_in_order);
     suite_add_tcase(suite, tcase);

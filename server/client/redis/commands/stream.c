@@ -72,8 +72,8 @@ static const char *read_options(const struct command_input *input, uint32_t *at,
     return error;
 }
 
-/* Trimming costs the same however much is removed. So "~" only allows a LIMIT. */
-static const char *set_trimming(struct command_scratch *scratch, const struct trimming *trimming)
+static const char *set_trimming(const struct command_input *input, struct command_scratch *scratch,
+                                const struct trimming *trimming)
 {
     struct kv_op *op = &scratch->op;
 
@@ -82,6 +82,8 @@ static const char *set_trimming(struct command_scratch *scratch, const struct tr
     if (trimming->has_limit && !trimming->is_about)
         return "ERR syntax error, LIMIT cannot be used without the special ~ option";
     op->options |= trimming->has_length ? XTRIM_MAXLEN : 0;
+    if (trimming->is_about && input->level >= ENTRY_LEVEL_0_3) /* older nodes trim exactly */
+        op->options |= XTRIM_ABOUT;
     op->numbers[0] = trimming->length;
     op->numbers[1] = trimming->limit;
     return NULL;
@@ -132,7 +134,7 @@ static MAKER(make_xadd)
     if (error == NULL && at < input->count)
         error = add_new_id(scratch, ARGUMENT(at));
     if (error == NULL)
-        error = set_trimming(scratch, &trimming);
+        error = set_trimming(input, scratch, &trimming);
     if (error != NULL)
         return error;
     if (input->count < at + 3 || (input->count - at) % 2 == 0)
@@ -156,7 +158,7 @@ static MAKER(make_xtrim)
     if (error == NULL && at < input->count)
         error = command_syntax_error;
     if (error == NULL)
-        error = set_trimming(scratch, &trimming);
+        error = set_trimming(input, scratch, &trimming);
     if (error == NULL && !trimming.has_length && trimming.least == NULL)
         error = "ERR syntax error, XTRIM must be called with a trimming strategy";
     add_least(scratch, &trimming);
