@@ -2019,8 +2019,8 @@ START_TEST(a_refused_command_is_logged_once)
     expect_note(": client what: unknown subcommand 'What'. Try CLIENT HELP.");
     expect_talk(&world, &peer, "multi\r\ngetex a what\r\ndiscard\r\n", "+OK\r\n+QUEUED\r\n+OK\r\n");
     expect_note(": getex: syntax error");
-    expect_talk(&world, &peer, "client reply off\r\npfcount\r\n", "");
-    expect_note(": pfcount: unknown command");
+    expect_talk(&world, &peer, "client reply off\r\ngeopos\r\n", "");
+    expect_note(": geopos: unknown command");
     for (int i = 0; i < 2 * REFUSALS_MAX; i++) {
         char text[32];
         snprintf(text, sizeof text, "unknown%d\r\n", i);
