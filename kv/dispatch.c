@@ -19,7 +19,7 @@ static const struct kv_op_def unknown;
 static const struct kv_op_def *const defs[KV_OPCODE_INDEXES] = { KV_LOGGED_OPCODES(LOGGED)
                                                                      KV_READ_OPCODES(READ) };
 
-/* Where `defs` would have the opcode; 0 if it is out of range. */
+/* The index of an opcode in `defs`; 0 if the opcode is out of range. */
 static inline uint32_t index_of(uint32_t opcode)
 {
     if (opcode < FIRST_READ_INDEX)

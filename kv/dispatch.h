@@ -7,9 +7,9 @@
  * an unknown opcode. */
 #define KV_OPCODE_INDEXES 192
 uint8_t kv_opcode_index(uint32_t opcode);
-/* The name in the descriptor with that number; may be NULL. */
+/* The name of the op with this kv_opcode_index(); may be NULL. */
 const char *kv_opcode_name(uint8_t index);
-/* Never NULL: all fields are 0 for an unknown opcode. */
+/* The descriptor of an opcode. Never NULL: all fields are 0 for an unknown opcode. */
 const struct kv_op_def *kv_op_def(uint32_t opcode);
 
 /* The first feature level whose nodes know the opcode (server/entry.h); 0: an unknown opcode. */

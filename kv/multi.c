@@ -182,7 +182,7 @@ static void exec_read(const struct kv *kv, const struct op_context *ctx)
     reply_count_end(store);
 }
 
-#define STEP_OPS 16u /* so many ops are counted as steps of long work at a time */
+#define STEP_OPS 16u /* a transaction counts its steps of long work once for so many ops */
 
 /* The cost of a transaction: each op counts the earlier ones as writes in flight. */
 static void exec_cost(const struct estimate *estimate)

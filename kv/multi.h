@@ -15,7 +15,7 @@ uint32_t kv_watched_encode(uint32_t database, uint64_t version, uint8_t *bytes);
 /* The number of arguments of a valid op, with those of the ops within it if it is a transaction. */
 uint32_t kv_op_argument_count(const struct kv_op *op);
 
-/* For dispatch.c, which passes its questions about a transaction on to the ops within it. */
+/* For dispatch.c: these check each op within a transaction. */
 bool multi_is_valid(const struct kv_op *op, const struct kv_breath *breath);
 bool multi_has(const struct kv_op *op, bool (*is_wanted)(const struct kv_op *inner));
 bool multi_hits_expired_key(const struct kv *kv, const struct kv_op *op, uint64_t clock_ms);

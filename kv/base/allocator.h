@@ -24,5 +24,6 @@ struct kv_allocator {
     uint32_t breath_steps;
     void *context;
 };
-/* A minimum for callers that keep log entries: below it, keeping costs more than copying. */
+/* A good `kept_bytes_min` for callers that keep log entries: below it, keeping costs more than
+ * copying. */
 #define KV_KEPT_BYTES_MIN (1u << 20)

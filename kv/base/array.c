@@ -29,7 +29,8 @@ static void *fit(struct memory *memory, void *block, uint32_t count, uint32_t ne
     return memory_resize(memory, block, capacity, new_capacity);
 }
 
-/* wrap() makes a directory whose only entry is `inner`; unwrap() does the reverse. */
+/* Adds a level above `inner` (array.h): returns a new array of pointers whose only entry is
+ * `inner`. unwrap() frees such an array, and returns its entry. */
 static void *wrap(struct memory *memory, void *inner)
 {
     void **outer = (void **)fit(memory, NULL, 0, 1, sizeof(void *));
@@ -49,7 +50,7 @@ static size_t segment_size(const struct array *array)
     return (size_t)ARRAY_SEGMENT * array->element_size;
 }
 
-/* Appends segment number `s` (at least 1) to the array's directory. */
+/* Appends segment number `s` (at least 1) to the array, and adds a level if needed. */
 static void add_segment(struct array *array, struct memory *memory, uint32_t s)
 {
     if (s == 1)

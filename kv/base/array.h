@@ -20,8 +20,8 @@
 
 #include "kv/base/memory.h"
 
-#define ARRAY_SEGMENT 1024u /* elements */
-#define ARRAY_PAGE 512u     /* segments */
+#define ARRAY_SEGMENT 1024u /* elements in a segment */
+#define ARRAY_PAGE 512u     /* segments in a page */
 
 struct array {
     void *root; /* NULL if empty */

@@ -5,7 +5,8 @@
 #include <stdint.h>
 #include <string.h>
 
-/* Then memcpy() is a single load or store. GCC 12 finds that in a loop over bytes only sometimes. */
+/* On a little-endian machine, memcpy() is a single load or store. GCC 12 only sometimes finds that
+ * in a loop over bytes. */
 #define BYTES_ARE_NATIVE(size) \
     (__BYTE_ORDER__ == __ORDER_LITTLE_ENDIAN__ && __builtin_constant_p(size))
 

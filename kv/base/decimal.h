@@ -15,7 +15,7 @@
 #define DECIMAL_WHOLE 64
 #define DECIMAL_PLACES 17
 #define DECIMAL_DIGITS (DECIMAL_WHOLE + DECIMAL_PLACES)
-#define DECIMAL_PRINTED_MAX (DECIMAL_DIGITS + 2) /* sign, point */
+#define DECIMAL_PRINTED_MAX (DECIMAL_DIGITS + 2) /* the digits, a sign and a point */
 #define DECIMAL_TEXT_MAX 5120                    /* as in Redis, a longer text is not a number */
 
 struct decimal {
@@ -25,7 +25,7 @@ struct decimal {
 
 enum decimal_text { DECIMAL_READ, DECIMAL_MALFORMED, DECIMAL_TOO_LARGE };
 
-/* Sets `number` only if it returns DECIMAL_READ. */
+/* Parses `text`. Sets `number` only if the result is DECIMAL_READ. */
 enum decimal_text decimal_read(const uint8_t *text, uint32_t size, struct decimal *number);
 
 /* Adds `added` to `sum`. Returns false if the result has too many digits; `sum` is then

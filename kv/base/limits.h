@@ -9,7 +9,7 @@
 #define KV_GROUP_NAME_MAX 1024      /* bytes of the name of a stream's consumer group or consumer */
 #define KV_HASH_KEY_SIZE 16         /* bytes of the cluster's secret key for SipHash */
 #define KV_SLOTS 16384              /* hash slots, as in Redis Cluster */
-#define KV_DATABASES 16             /* that clients can SELECT */
+#define KV_DATABASES 16             /* databases that clients can SELECT */
 /* The number of one more database, which holds the ACL users and which no client can select. */
 #define KV_USERS KV_DATABASES
 #define KV_ALL_DATABASES (KV_DATABASES + 1)

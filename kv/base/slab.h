@@ -49,7 +49,7 @@ struct slab {
     struct slab_class classes[SLAB_CLASSES];
 };
 
-void slab_init(struct slab *slab); /* takes no memory */
+void slab_init(struct slab *slab); /* allocates nothing */
 /* Frees the slab and all its blocks incrementally, like array_release(). Nothing else may be done
  * with the slab afterwards. */
 uint32_t slab_release(struct slab *slab, struct memory *memory, uint32_t blocks);

@@ -21,9 +21,10 @@ struct builder_bucket {
 struct builder {
     struct collection collection;
     struct memory *memory;
-    uint32_t left;                  /* elements that are still to come */
-    struct tree_tail tail;          /* append state: first of the element tree, then of the index */
-    struct builder_bucket *buckets; /* sorted sets only; otherwise NULL */
+    uint32_t left;         /* elements that are still to come */
+    struct tree_tail tail; /* append state: first of the element tree, then of the index */
+    /* sorted sets: members that wait to enter the by-name index; NULL for other types */
+    struct builder_bucket *buckets;
     uint32_t bucket_bits;
     uint32_t next; /* the first bucket that is not in the index yet */
 };

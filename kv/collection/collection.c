@@ -118,7 +118,7 @@ static struct span packed_at(const struct collection *collection, uint32_t rank,
 struct root {
     struct branch elements;
     uint32_t longest;
-    struct branch index; /* from here on, sorted sets only */
+    struct branch index; /* this field and the next are stored only for sorted sets */
     uint32_t swept;
 };
 #define SHORT_ROOT_SIZE offsetof(struct root, index)

@@ -104,7 +104,7 @@ void collection_open(struct collection *collection, struct pages *pages,
 /* The value to store under the key. Its bytes point into `collection`. */
 struct collection_value collection_value(struct collection *collection);
 
-uint32_t collection_count(const struct collection *collection); /* packed: O(bytes) */
+uint32_t collection_count(const struct collection *collection); /* O(bytes) if it is packed */
 /* The size in packed form of all elements, in O(1), or of those before a rank. */
 uint64_t collection_bytes(const struct collection *collection);
 uint64_t collection_bytes_before(const struct collection *collection, uint32_t rank);
@@ -145,7 +145,7 @@ bool collection_remove(struct collection *collection, const struct kv_argument *
 
 /* -- By rank ----------------------------------------------------------------------------------- */
 
-/* `place` must be below the count. */
+/* Gets the element at `rank`, which must be below the count. */
 void collection_at(const struct collection *collection, uint32_t rank, struct element *element);
 /* Removes `count` elements from `from` on. They must exist. */
 void collection_cut(struct collection *collection, uint32_t from, uint32_t count);

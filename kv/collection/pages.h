@@ -22,10 +22,10 @@
 
 #include "kv/base/array.h"
 #include "kv/base/bytes.h"
+#include "kv/base/limits.h"
 #include "kv/base/memory.h"
 #include "kv/base/siphash.h"
 #include "kv/base/slab.h"
-#include "kv/base/limits.h"
 #include "kv/base/slice.h"
 #include "kv/collection/value_type.h"
 
@@ -73,7 +73,7 @@ static inline uint64_t pages_held_bytes(const struct pages *pages)
 /* A pointer to a child page, with the sums over all elements in its subtree
  * (kv/collection/tree.h). */
 struct branch {
-    uint32_t page; /* 0: no elements */
+    uint32_t page; /* the child's id; 0: the subtree is empty */
     uint32_t count;
     uint64_t bytes, key, digest;
 } __attribute__((packed, aligned(4)));

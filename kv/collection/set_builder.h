@@ -23,7 +23,7 @@ void keyed_sort(const struct tree *tree, struct keyed *elements, uint32_t count,
 /* Upper bounds on what will be added. */
 struct set_builder_limits {
     uint64_t count;
-    uint64_t bytes; /* the sum of element_size() */
+    uint64_t bytes; /* the sum of element_size() over all members */
 };
 
 struct set_builder {

@@ -42,9 +42,10 @@ enum stream_part {
 #define STREAM_SHARED 0xf1u  /* starts a value with shared field names; no packed string does */
 #define STREAM_SETS_MAX 16u
 
-/* Encodes `count` numbers so that they sort bytewise. Returns their size. */
+/* Encodes `count` integers so that they sort bytewise. Returns the bytes written. */
 uint32_t stream_put(const uint64_t *numbers, uint32_t count, uint8_t *bytes);
-/* Decodes `count` numbers. Returns their size, or 0 if they are truncated or malformed. */
+/* Decodes `count` integers that stream_put() has encoded. Returns the bytes read, or 0 if the input
+ * is truncated or malformed. */
 uint32_t stream_take(const struct kv_argument *bytes, uint64_t *numbers, uint32_t count);
 
 /* Whether an element from a snapshot is well-formed for a stream. It may still contradict other

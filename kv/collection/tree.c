@@ -102,8 +102,8 @@ static uint64_t first_key(const struct tree *tree, const struct page *page)
  * ends. */
 enum side { AT_LEFT, INSIDE, AT_RIGHT };
 
-/* Updates a subtree's sums: subtracts `gone` and adds `come`. The page itself has changed
- * already. */
+/* Updates a subtree's sums: subtracts those of the removed elements (`gone`), and adds those of the
+ * new ones (`come`). The page itself has changed already. */
 static void exchange(const struct tree *tree, struct branch *sum, enum side side,
                      const struct branch *gone, const struct branch *come)
 {

@@ -44,7 +44,8 @@ struct tree {
  * references meanwhile. */
 struct tree_spot {
     uint8_t steps[TREE_LEVELS_MAX]; /* for each level: the index of the child that was taken */
-    uint32_t passed, offset;        /* in the leaf: the elements before it, and their size */
+    /* within the leaf: how many elements precede the position, and their bytes */
+    uint32_t passed, offset;
 };
 
 /* Initializes the root of an empty tree. Drops no page. */
@@ -113,7 +114,7 @@ const uint8_t *tree_find_in(const struct tree *tree, const uint8_t *bytes, uint3
 /* The rank of a position: the number of elements before it. */
 uint32_t tree_rank(const struct tree *tree, const struct tree_spot *spot);
 
-/* The leaf with the element at `place`, which must exist. */
+/* The leaf with the element at `rank`, which must exist. */
 struct tree_leaf {
     const uint8_t *bytes;
     uint32_t size;

@@ -105,18 +105,20 @@ static const uint8_t *find_score(const struct tree *tree, const uint8_t *bytes, 
     return set_spot(spot, passed, at, NULL);
 }
 
-/* The elements of a leaf, or packed ones, as far as a walk has come. */
+/* A linear scan of a leaf or a packed collection, with the elements passed so far. */
 struct leaf_walk {
     const uint8_t *bytes;
     uint32_t size, count;
-    uint16_t offsets[PAGE_SIZE_MAX + 1]; /* of each, and of the one after the last */
+    /* where each passed element begins, and where the last one ends */
+    uint16_t offsets[PAGE_SIZE_MAX + 1];
 };
 
 /* Walks to the element with this name, or to the end. `strings` is a constant in each copy of this
  * loop. Names mostly differ at their ends, so those are compared first: the bytes of `end_size`. */
-static inline __attribute__((always_inline)) bool
-walk_to_name(struct leaf_walk *elements, uint32_t strings, const struct kv_argument *name,
-             uint32_t end_size)
+static inline __attribute__((always_inline)) bool walk_to_name(struct leaf_walk *elements,
+                                                               uint32_t strings,
+                                                               const struct kv_argument *name,
+                                                               uint32_t end_size)
 {
     const uint8_t *bytes = elements->bytes;
     const uint32_t size = elements->size, mark = end_size > 0 ? name->size : UINT32_MAX;
@@ -151,18 +153,21 @@ static bool walk_to_point(const struct tree *tree, struct leaf_walk *elements,
                               : walk_to_name(elements, 2, name, 8);
 }
 
-/* The keys between which all of a page's lie. */
+/* The lowest and the highest sort key that a page can hold. */
 struct key_range {
     uint64_t low, high;
 };
 
-/* Which of `count` elements to compare next. Hashes are spread evenly, and each comparison computes
- * one: so a guess by the key, which takes 3 of them in a leaf of 40 elements where halving takes 5.4. */
-static uint32_t guess(const struct tree *tree, const struct key_range *keys, uint64_t key, uint32_t count)
+/* Which of `count` elements to compare next, by interpolation search. Hashes are spread evenly, and
+ * each comparison computes one. A leaf of 40 elements takes 3 comparisons, where binary search
+ * takes 5.4. */
+static uint32_t guess(const struct tree *tree, const struct key_range *keys, uint64_t key,
+                      uint32_t count)
 {
     if (tree->order != BY_NAME || key < keys->low || key > keys->high)
         return count / 2;
-    const uint64_t keys_for_each = ((keys->high - keys->low) / 2) / count + 1; /* halves: no overflow */
+    const uint64_t keys_for_each =
+        ((keys->high - keys->low) / 2) / count + 1; /* halves: no overflow */
     return (uint32_t)((key - keys->low) / 2 / keys_for_each);
 }
 

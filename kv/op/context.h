@@ -25,7 +25,8 @@ static inline bool op_takes_type(const struct op_context *ctx, enum kv_type type
     return (ctx->def->types & OP_TYPE(type)) != 0;
 }
 
-/* The type of the op's values. For ZUNION and others that also accept sets, that is KV_TYPE_SET. */
+/* The data type as which the op opens its keys. If its descriptor allows several, this is the first
+ * in enum kv_type: KV_TYPE_SET for ZUNION, which accepts sets and sorted sets. */
 static inline enum kv_type op_value_type(const struct op_context *ctx)
 {
     return (enum kv_type)__builtin_ctz(ctx->def->types);
@@ -69,7 +70,7 @@ bool op_parse_number(const uint8_t *text, uint32_t size, int64_t *number);
 #define OP_NUMBER_SIZE 20 /* "-9223372036854775808" */
 uint32_t op_print_number(uint8_t text[OP_NUMBER_SIZE], int64_t number);
 
-/* Turns one random number into another. */
+/* The next pseudo-random number after this one. Deterministic, so all nodes draw the same. */
 static inline uint64_t op_mix(uint64_t x)
 {
     x = (x ^ x >> 30) * UINT64_C(0xbf58476d1ce4e5b9);

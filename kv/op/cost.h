@@ -96,7 +96,7 @@ uint64_t cost_weight(const struct kv_item *item);
 /* The weight of packed elements that take `bytes` bytes, at most. */
 uint64_t cost_weight_of_bytes(uint64_t bytes);
 
-/* Whole cost functions, for ops that take no memory. */
+/* Ready-made values for a descriptor's `cost`, for ops that take no memory. */
 op_cost_fn cost_small;          /* the reply is a number, a word, or the op's own argument */
 op_cost_fn cost_numbers;        /* the reply has a number for each argument */
 op_cost_fn cost_replies_values; /* each argument is a key, and the reply has its string */

@@ -13,23 +13,26 @@
 #define KV_BATCH_WORK (UINT64_C(1) << 23)
 
 struct kv_cost {
-    uint64_t memory_bytes; /* by how much the store may grow, if only while the op runs */
-    uint64_t
-        work; /* an estimate of its work (kv/op/work.h), by which ops are grouped into entries */
-    /* The size of its reply. A reply from a long stream may be longer, if writes in flight change which
-     * entries it has. If this exceeds kv_limits.reply_max, all other terms may be too low. */
+    uint64_t memory_bytes; /* by how much the store may grow, even temporarily */
+    /* the op's estimated work (kv/op/work.h), by which ops are grouped into entries */
+    uint64_t work;
+    /* The size of the op's reply. A reply from a long stream may be longer, if writes in flight
+     * change which entries it has. If this exceeds kv_limits.reply_max, all other terms may be too
+     * low. */
     uint64_t reply_bytes;
-    uint64_t pel_entries;  /* how many of a stream's present entries it may deliver to a consumer */
-    uint64_t page_bytes;   /* by how much it may enlarge the pages of a collection */
-    uint64_t moved_weight; /* the weight of the elements that it may copy or move to another key */
-    uint64_t pel_bytes; /* memory for new PEL entries and consumers; no part of the growth above */
-    uint32_t longest;   /* the longest value that it may write; 0: it moves no element */
-    uint32_t element;   /* the longest element that it may add to a collection */
-    uint32_t sources;   /* how many keys it copies values from */
+    uint64_t pel_entries; /* how many existing stream entries the op may deliver */
+    uint64_t page_bytes;  /* by how much the op may enlarge a collection's pages */
+    /* the weight (kv/op/cost.h) of the elements that the op may copy or move to another key */
+    uint64_t moved_weight;
+    /* memory for new PEL entries and consumers; not included in `memory_bytes` */
+    uint64_t pel_bytes;
+    uint32_t longest; /* the longest value that the op may write; 0: the op moves no element */
+    uint32_t element; /* the longest element that the op may add to a collection */
+    uint32_t sources; /* how many keys the op copies values from */
     /* The op helps to free memory or to lock a user out, so a full store has a reserve for what it
      * adds. PEL entries may always use that reserve. */
     bool uses_reserve;
-    bool takes; /* it moves values to other keys: RENAME, MOVE, SWAPDB */
+    bool takes; /* the op moves values to other keys: RENAME, MOVE, SWAPDB */
 };
 
 /* The writes in flight: those that were admitted before an op, and are not applied yet. Each field is

@@ -42,23 +42,25 @@ enum {
 #define OP_TYPE_STREAM OP_TYPE(KV_TYPE_STREAM)
 
 enum {
-    OP_DENYOOM = 1 << 0,     /* it can add keys, or make values longer */
-    OP_COPIES = 1 << 1,      /* it copies stored values, so what it adds depends on their size */
-    OP_LARGE_REPLY = 1 << 2, /* its reply may be far longer than one value */
-    /* Exceptions from the check of types. */
-    OP_STORES = 1 << 3,            /* it replaces its first key, which may have any type */
-    OP_NEEDS_SOURCE = 1 << 4,      /* if its first key is missing, it looks at no other */
-    OP_TAKES_FIRST_FOUND = 1 << 5, /* it looks at no key after the first that exists */
-    OP_READS_FEED = 1 << 6,        /* it can also read the change feed, as a stream */
+    OP_DENYOOM = 1 << 0,     /* the op can add keys, or make values longer */
+    OP_COPIES = 1 << 1,      /* the op copies stored values, so its memory depends on their size */
+    OP_LARGE_REPLY = 1 << 2, /* the op's reply may be far longer than one value */
+    /* Exceptions from the WRONGTYPE check. */
+    OP_STORES = 1 << 3,            /* the op replaces its first key, which may have any type */
+    OP_NEEDS_SOURCE = 1 << 4,      /* if the first key is missing, no other is checked */
+    OP_TAKES_FIRST_FOUND = 1 << 5, /* no key after the first existing one is checked */
+    OP_READS_FEED = 1 << 6,        /* the key may also be the change feed, read as a stream */
     /* Keyspace notifications, as in Redis. */
-    OP_NOTIFIES_NEW = 1 << 7,    /* `new` is sent even if the key that it writes has existed */
-    OP_NOTIFIES_NO_DEL = 1 << 8, /* `del` is not sent for the key that it removes */
+    OP_NOTIFIES_NEW = 1 << 7,    /* `new` is sent even if the written key existed before */
+    OP_NOTIFIES_NO_DEL = 1 << 8, /* `del` is not sent when the op removes a key */
     /* For overlays, frozen collections and the node. */
-    OP_SEARCHES_KEYSPACE = 1 << 9, /* it reads the keys of a database, and names none */
-    OP_FLUSHES = 1 << 10,          /* it empties databases */
-    OP_SHARES_PAGES = 1 << 11, /* its copy of a collection takes no memory until either changes */
+    OP_SEARCHES_KEYSPACE = 1 << 9, /* the op names no key, but reads a whole database */
+    OP_FLUSHES = 1 << 10,          /* the op empties databases */
+    /* the op's copy of a collection takes no memory until either changes */
+    OP_SHARES_PAGES = 1 << 11,
     OP_NOT_IN_SCRIPTS = 1 << 12,
-    OP_NOT_FROZEN = 1 << 13, /* it reads the live store, even if the client has frozen its key */
+    /* the op reads the live store, even if the client has frozen the key */
+    OP_NOT_FROZEN = 1 << 13,
     OP_CHANGES_USERS = 1 << 14,
 };
 
@@ -73,16 +75,16 @@ struct op_arguments {
 
 /* The values that one of an op's two numbers may have. */
 enum op_number {
-    OP_UNUSED, /* 0 */
+    OP_UNUSED, /* must be 0 */
     OP_INTEGER,
-    OP_NEGATABLE, /* any but INT64_MIN */
+    OP_NEGATABLE, /* any integer but INT64_MIN */
     OP_NATURAL,   /* 0 or more */
     OP_BOOLEAN,   /* 0 or 1 */
     OP_ONE_OF_3,  /* 0 to 2 */
     OP_ONE_OF_4,
     OP_ONE_OF_5,
-    OP_TIME,          /* any, with an option of KV_AT_TIME; otherwise 0 */
-    OP_REQUIRED_TIME, /* any, with an option of KV_AT_TIME; or 0, with KV_AT_NEVER */
+    OP_TIME,          /* any integer if the op has a KV_AT_TIME option; otherwise 0 */
+    OP_REQUIRED_TIME, /* any integer with a KV_AT_TIME option, or 0 with KV_AT_NEVER */
     OP_DATABASE,
 };
 
@@ -107,39 +109,41 @@ struct op_blocks {
 /* For a write that can serve blocked clients. */
 struct op_wakes {
     enum op_blocked_on on;
-    uint8_t key;                               /* the index of the argument that gets elements */
-    uint32_t (*count)(const struct kv_op *op); /* how many, if that key is missing; NULL: 1 */
+    uint8_t key; /* the index of the argument that gets elements */
+    /* how many elements the op adds if that key is missing; NULL: 1 */
+    uint32_t (*count)(const struct kv_op *op);
 };
 
 #define OP_RIVALS_MAX 3
 struct kv_op_def {
-    const char *name;    /* in metrics and in the node's log; NULL: no client sends this op */
+    const char *name; /* the op's name in metrics and log messages; NULL: no client sends this op */
     uint8_t since_level; /* the first feature level whose nodes know the op (server/entry.h) */
-    /* What the user needs for the first argument, and for all other keys; 0: the same as for the first. */
+    /* The ACL permissions needed for the first argument, and for all other keys. If acl[1] is 0,
+     * acl[0] holds for all. */
     uint8_t acl[2];
-    uint8_t types; /* 0: any */
+    uint8_t types; /* OP_TYPE_… bits: the types that the op's keys may hold; 0: any type */
     uint16_t flags;
 
     struct op_arguments arguments;
     enum op_number numbers[2];
-    uint16_t options;               /* all that it allows */
-    uint16_t rivals[OP_RIVALS_MAX]; /* sets of options of which it allows at most one each */
+    uint16_t options;               /* all option bits that the op accepts, such as ZADD_NX */
+    uint16_t rivals[OP_RIVALS_MAX]; /* sets of mutually exclusive options, such as NX | XX */
     /* The option that makes a write reply with the old value, as in SET GET. With it, the user needs
      * OP_READS too. Without it, the key may have any type. */
     uint16_t get_option;
     bool (*is_valid)(const struct kv_op *op); /* checks what the fields above cannot express */
-    /* The database of its second key, if that may be another than the op's. */
+    /* The database of the op's second key, if that may differ from the op's database. */
     uint32_t (*destination_database)(const struct kv_op *op);
 
     /* One of these executes a valid op, whose keys have the right types. */
     op_write_fn *apply;
     op_read_fn *read;
     op_cost_fn *cost;
-    /* For OP_LARGE_REPLY: a loose bound on the reply's size that is faster to find than its cost. */
+    /* For OP_LARGE_REPLY: a loose bound on the reply's size, cheaper to compute than `cost`. */
     uint64_t (*quick_reply_bound)(const struct kv *kv, const struct op_context *ctx);
 
-    /* The keyspace notification for each key that it writes. If that depends on the op or on the key,
-     * `notify` sends it instead; `version` is the key's new one. */
+    /* The keyspace notification for each key that the op writes. If that depends on the op or on
+     * the key, `notify` sends it instead; `version` is the key's new one. */
     struct op_event event;
     void (*notify)(const struct kv *kv, const struct kv_op *op, const struct kv_argument *key,
                    uint64_t version);

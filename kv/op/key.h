@@ -13,8 +13,8 @@ struct found {
 bool op_find(const struct kv *kv, const struct kv_argument *key, struct found *found);
 /* op_find() for a key whose slot and hash may be known. */
 bool op_find_key(const struct kv *kv, const struct kv_key *key, struct found *found);
-/* The same for the op's first key. It reuses the key's hash, or the look-up of the check of
- * types. */
+/* op_find() for the op's first key. It reuses the key's hash, or the look-up that the WRONGTYPE
+ * check has made. */
 bool op_find_first(const struct kv *kv, const struct op_context *ctx, struct found *found);
 /* Locates the op's first key in its hash table, without reading its value. */
 struct place op_first_place(const struct kv *kv, const struct op_context *ctx);

@@ -69,9 +69,9 @@ struct kv_op {
     uint32_t value_max;
     int64_t numbers[2];
     uint32_t database;
-    uint32_t count;           /* arguments */
+    uint32_t count;           /* the number of arguments */
     const uint8_t *arguments; /* encoded as above; NULL: they are in `pair` */
-    size_t arguments_size;    /* encoded */
+    size_t arguments_size;    /* the size of the arguments when encoded */
     /* One or two arguments that are not encoded yet, so that a value is copied only once, to its
      * final place. */
     struct kv_argument pair[2];
@@ -96,7 +96,7 @@ static inline bool kv_is_changes(const struct kv_argument *key)
            memcmp(key->bytes, KV_CHANGES, sizeof KV_CHANGES - 1) == 0;
 }
 
-/* Whether ops with this opcode enter the log, and are not reads. */
+/* Whether ops with this opcode go through the Raft log. All others are reads. */
 static inline bool kv_opcode_is_logged(uint32_t opcode)
 {
     return opcode < KV_FIRST_READ;
@@ -158,8 +158,8 @@ static inline size_t kv_op_size(const struct kv_op *op)
     return KV_OP_HEADER_SIZE + op->arguments_size;
 }
 void kv_op_encode(const struct kv_op *op, uint8_t *bytes);
-/* The first encodes only an op's arguments; the second encodes a whole op as an argument of a
- * transaction. */
+/* kv_op_encode_arguments() encodes only an op's arguments. kv_op_encode_argument() encodes a whole
+ * op as one argument of a transaction. */
 void kv_op_encode_arguments(const struct kv_op *op, uint8_t *bytes);
 void kv_op_encode_argument(const struct kv_op *op, uint8_t *bytes);
 /* Reads an encoded op that was checked before (kv_op_decode() in kv/dispatch.h checks). */
@@ -169,8 +169,8 @@ bool op_parse(const uint8_t *bytes, size_t size, struct kv_op *op);
 /* Reads an encoded op with any opcode, such as a request to run a script. Returns false if the number
  * or the size of its arguments does not match its header. */
 bool kv_op_parse(const uint8_t *bytes, size_t size, struct kv_op *op);
-/* For a check that has come to `offset` in an op: breathes if that is due. `due` begins at
- * KV_BREATH_BYTES. */
+/* Calls `breathe` (struct kv_breath) if a check of an op has reached the offset `due`, and then
+ * advances `due`, which begins at KV_BREATH_BYTES. */
 static inline void op_breathe_at(const struct kv_breath *breath, size_t offset, size_t *due)
 {
     if (offset < *due)

@@ -12,8 +12,8 @@ struct opened {
     bool has_changed;
     uint64_t old; /* the key's digest before the change */
 };
-void op_open(const struct kv *kv, const struct op_context *ctx,
-             struct opened *opened); /* first key */
+/* op_open() opens the collection of the op's first key. */
+void op_open(const struct kv *kv, const struct op_context *ctx, struct opened *opened);
 void op_open_key(const struct kv *kv, const struct op_context *ctx, const struct kv_argument *key,
                  struct opened *opened);
 void op_begin_change(struct kv *kv, struct opened *opened);

@@ -21,7 +21,7 @@ enum kv_reply_type {
     KV_REPLY_PAIRS,      /* an array of `number` KV_REPLY_PAIR */
     KV_REPLY_PAIR,       /* two values follow; RESP 2 puts them into the outer array */
     KV_REPLY_SCORE,      /* `number`: the 8 bytes of a double */
-    KV_REPLY_STREAMS,    /* of XREAD: a map of `number` KV_REPLY_STREAM */
+    KV_REPLY_STREAMS,    /* XREAD's reply: a map of `number` KV_REPLY_STREAM */
     KV_REPLY_STREAM,     /* a key and its entries follow; in RESP 2, as an array */
 };
 
@@ -49,12 +49,12 @@ enum kv_error {
     KV_BAD_TIME,           /* the expiry is invalid or out of range */
     KV_OTHER_VERSION,      /* `number`: the key's version; 0: no such key */
     KV_TOO_MANY,           /* a pattern takes too many steps for one key or element */
-    KV_WRONG_TYPE,         /* the op is about values of another type */
+    KV_WRONG_TYPE,         /* WRONGTYPE: the key holds a value of another type */
     KV_FIELD_NOT_A_NUMBER, /* the field of a hash is not a 64-bit integer */
     KV_FIELD_NOT_A_DECIMAL,
     KV_BAD_INDEX,   /* LSET: the index is out of range */
     KV_NOT_A_SCORE, /* a score would be infinity minus infinity */
-    /* Of streams. */
+    /* Errors of stream commands. */
     KV_ID_TOO_SMALL, /* XADD: the id is not above the stream's last one */
     KV_NO_MORE_IDS,
     KV_ID_BELOW_LAST, /* XSETID: the id is below that of the last entry */

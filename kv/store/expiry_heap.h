@@ -21,17 +21,18 @@ struct expiry {
     struct array heap;
 };
 
-void expiry_init(struct expiry *expiry); /* takes no memory */
+void expiry_init(struct expiry *expiry); /* allocates nothing */
 /* Frees the heap incrementally, like array_release(). */
 uint32_t expiry_release(struct expiry *expiry, struct memory *memory, uint32_t blocks);
 
 struct expiry_key {
     uint32_t item;
-    uint64_t expires_ms; /* not 0 */
-    uint64_t hash;       /* of the item's key */
+    uint64_t expires_ms; /* never 0 */
+    uint64_t hash;       /* the hash of the item's key */
 };
 
-/* These three also update the heap index that each item stores. */
+/* Adding, removing or changing an expiry also updates the heap index that each moved item
+ * stores. */
 void expiry_add(struct expiry *expiry, struct items *items, const struct expiry_key *added);
 void expiry_remove(struct expiry *expiry, struct items *items, uint32_t index);
 void expiry_change(struct expiry *expiry, struct items *items, uint32_t index, uint64_t expires_ms);

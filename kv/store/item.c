@@ -4,8 +4,8 @@
 #include <string.h>
 
 #include "kv/collection/collection.h"
-#include "kv/store/store.h"
 #include "kv/store/chunk_hash.h"
+#include "kv/store/store.h"
 
 #define FLAG_EXPIRES 0x01u
 #define FLAG_LONG 0x02u
@@ -66,7 +66,7 @@ static uint8_t flags_of(const struct item_content *content)
                      (content->is_large ? FLAG_LARGE : 0));
 }
 
-/* Long items. */
+/* Long items: key and value are in a separate body (item.h). */
 
 static struct item_long *long_of(struct item_head *head)
 {
@@ -155,7 +155,7 @@ static void long_give_body(struct items *items, struct item_long *item,
         long_set_body(item, (uint8_t *)memory_alloc(items->memory, size), NULL);
 }
 
-/* Short items. */
+/* Short items: key and value are in the slab block (item.h). */
 
 static uint32_t *short_heap_index(struct item_head *head)
 {

@@ -41,7 +41,7 @@ struct items {
     struct slab slab;
     struct siphash_key key_hash;   /* the SipHash key that chooses a key's bucket */
     struct siphash_key value_hash; /* the SipHash key for values, in digests */
-    bool has_no_digests;           /* nobody reads them: the hashes of values are 0 */
+    bool has_no_digests; /* the store is never compared or saved, so values are not hashed */
 };
 
 /* The start of every block. */

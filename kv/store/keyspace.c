@@ -496,8 +496,9 @@ struct kv *kv_next_to_expire(const struct store *store, uint64_t *expires_ms)
     return next == NULL ? NULL : kv_database_of(next, (uint32_t)(next - store->databases));
 }
 
-/* What copies would take if they shared no pages, besides the `taken` bytes of pages. Both limits are
- * estimates that are too high; the second keeps a store without copies at its exact size. */
+/* The extra memory that copied collections would take if they shared no pages, on top of the
+ * `taken` bytes of pages. It is the lower of two overestimates; the second keeps a store without
+ * copies at its exact size. */
 static uint64_t shared_bytes(const struct store *store, uint64_t taken)
 {
     uint64_t all = 0;

@@ -7,11 +7,12 @@
 /* The id of the newest change in the change feed; all 0 if there was none. */
 struct kv_change_id kv_last_change(const struct kv *kv);
 
-/* Sets who is notified. `observer` is borrowed until the next kv_observe() or kv_free(); it may
- * be NULL. */
+/* Sets the callbacks that get the store's notifications. `observer` is borrowed until the next
+ * kv_observe() or kv_free(); NULL turns notifications off. */
 void kv_observe(struct kv *kv, const struct kv_observer *observer);
 
-/* For the ops, while the store has an observer. `version`: as in struct kv_event. */
+/* Sends a keyspace notification about `key`. The store must have an observer. `version` is as in
+ * struct kv_event. */
 void notify_key(const struct kv *kv, char type, const char *name, const struct kv_argument *key,
                 uint64_t version);
 /* Sends `expired`, if anybody listens. Call it before the item is freed. */

@@ -31,7 +31,7 @@ static const uint32_t *prefetch_item(const struct items *items, const uint32_t *
 
 struct bucket {
     const struct items *items; /* the items of the bucket's database */
-    const uint32_t *link;      /* to the next item to prefetch; NULL: none */
+    const uint32_t *link;      /* the link to the next item to prefetch; NULL: none */
 };
 
 /* Prefetches the items of these buckets. Overwrites their links. */

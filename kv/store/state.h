@@ -35,7 +35,7 @@ struct saving {
 /* A large collection as it was when the snapshot began, waiting to be saved in parts. */
 struct held {
     struct held *next;
-    struct kv_item item; /* its key and root are allocated right after this struct */
+    struct kv_item item; /* the key's bytes and the tree's root follow this struct in memory */
     uint32_t count;      /* elements in the collection */
     uint32_t rank;       /* the rank of the next element to save */
 };
@@ -43,7 +43,7 @@ struct held {
 /* A large collection that is being loaded. */
 struct incoming {
     struct builder builder;
-    struct kv_item item; /* its key is allocated right after this struct */
+    struct kv_item item; /* the key's bytes follow this struct in memory */
 };
 
 /* A loaded item that is not in its slot's hash table yet. */
@@ -84,18 +84,20 @@ struct store {
     uint32_t database_count; /* databases from this number on have never had a key */
     struct memory memory;
     struct pages pages; /* the pages of all large collections */
-    /* The sum of kv_pages_size() over all that COPY has copied since no page was shared. */
+    /* The sum of kv_pages_size() over the collections that COPY has copied. It restarts at 0
+     * whenever no page is shared. */
     uint64_t copied_bytes;
     uint64_t last_version;
     uint64_t clock_ms;
     int64_t unix_ms; /* Unix time minus the log clock; 0 until the log sets it */
-    uint32_t key_size_max, value_size_max; /* the largest ever stored */
+    uint32_t key_size_max, value_size_max; /* the longest key and value ever stored */
     uint32_t element_size_max;             /* the largest packed element of any collection so far */
     struct kv_limits limits;
-    uint64_t work, work_before;        /* work of all writes; of those before this entry (work.h) */
-    uint64_t read_work;                /* work of the reads in this entry's transactions */
-    const struct kv_listener *counted; /* the listener whose reply is being measured; or NULL */
-    uint64_t reply_bytes;              /* the size of that reply so far */
+    /* the work of all writes so far, and of those before the current entry (kv/op/work.h) */
+    uint64_t work, work_before;
+    uint64_t read_work;                 /* work of the reads in this entry's transactions */
+    const struct kv_listener *counted;  /* the listener whose reply is being measured; or NULL */
+    uint64_t reply_bytes;               /* the size of that reply so far */
     const struct kv_observer *observer; /* gets notifications; or NULL */
     /* The op that is being applied; NULL if nobody listens to its keyspace notifications. */
     const struct op_context *observed;

@@ -30,7 +30,7 @@ struct kv *kv_free_some(struct kv *kv, uint32_t blocks);
  * returns database 0, which stands for all of them in functions about the whole store. This one
  * returns another database of the same store, for kv_scan(). */
 const struct kv *kv_database(const struct kv *kv, uint32_t number);
-/* The numbers of kv_stats() that are about one database. */
+/* kv_stats()'s counts of keys and of keys with an expiry, for one database. */
 void kv_count_keys(const struct kv *kv, uint32_t number, uint64_t *keys, uint64_t *expiring);
 
 /* KV_OP_FLUSHDB (kv/op/op.h) empties a large store at once, and puts the old content aside; the same
@@ -84,7 +84,7 @@ struct kv_value {
 struct kv_key {
     const uint8_t *bytes;
     uint32_t size;     /* at most KV_KEY_SIZE_MAX */
-    uint32_t database; /* its number */
+    uint32_t database; /* the number of the key's database */
     /* Where the store looks for the key; kv_prefetch() sets it. */
     uint32_t slot;
     uint64_t hash; /* 0: not known yet */
@@ -114,7 +114,7 @@ struct kv_stats {
      * this much. */
     uint64_t store_bytes;
     uint64_t cleared_bytes;  /* allocated for what kv_free_cleared() will free */
-    uint64_t changes_bytes;  /* allocated for the change feed; no part of the above */
+    uint64_t changes_bytes;  /* allocated for the change feed; not included in the fields above */
     uint64_t last_version;   /* the highest version ever given */
     uint64_t clock_ms;       /* the last applied log clock */
     uint64_t next_expiry_ms; /* the earliest expiry, expired keys included; 0: no key expires */
@@ -176,8 +176,8 @@ struct kv *kv_load_start(const struct kv_allocator *allocator, const uint8_t *ha
  * Also returns false if the store has no room for the item; the saved store had. */
 bool kv_load_item(struct kv *kv, const struct kv_item *item);
 
-/* After the last part of a large sorted set is loaded, its second tree is still to be built. This
- * does some of that, and returns how many bytes it has moved; 0: nothing is left. kv_load_item()
+/* After the last part of a large sorted set is loaded, its by-name index is still to be built. This
+ * builds a slice of it, and returns how many bytes it has moved; 0: nothing is left. kv_load_item()
  * and kv_load_end() finish it. */
 size_t kv_load_rest(struct kv *kv);
 

@@ -171,8 +171,8 @@ static uint32_t bucket_mask(const struct table *table, uint32_t bucket)
     uint32_t count = table->buckets.count;
     uint32_t mask = mask_of(count);
     uint32_t half = mask >> 1;
-    bool is_cut = (bucket | (mask ^ half)) <
-                  count; /* it has been split at this level, or results from that */
+    /* the bucket was split at this level, or is the result of such a split */
+    bool is_cut = (bucket | (mask ^ half)) < count;
     return is_cut ? mask : half;
 }
 

@@ -32,7 +32,7 @@ struct table {
     uint32_t keys;
 };
 
-void table_init(struct table *table); /* takes no memory */
+void table_init(struct table *table); /* allocates nothing */
 /* Frees the buckets incrementally, like array_release(). Does not free the items. */
 uint32_t table_release(struct table *table, struct memory *memory, uint32_t blocks);
 

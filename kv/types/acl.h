@@ -20,8 +20,8 @@
 #define KV_DEFAULT_USER "default"
 #define KV_DEFAULT_RULES "on nopass ~* &* +@all "
 #define KV_USER_NAME_MAX 256u
-#define KV_USER_RULES_BYTES_MAX 16384u /* bytes of one user's rules */
-#define KV_USER_WORDS_MAX 256u         /* rules in one ACL SETUSER */
+#define KV_USER_RULES_BYTES_MAX 16384u /* the most bytes of one user's rules */
+#define KV_USER_WORDS_MAX 256u         /* the most rules in one ACL SETUSER */
 #define KV_USER_HASH_SIZE 65u          /* '#' and a SHA-256 in hexadecimal */
 
 /* An option of ACL DELUSER from feature level 5 on: when the last user is deleted, the default user is

@@ -156,7 +156,7 @@ struct target {
     struct kv *kv;
     struct found old;
     uint32_t size;
-    uint8_t *copy; /* or NULL */
+    uint8_t *copy; /* the private copy; NULL: the string is changed in place */
     uint64_t version;
 };
 

@@ -13,9 +13,9 @@ struct kv_field {
     enum kv_field_action action;
     enum kv_field_overflow overflow;
     bool is_signed;
-    uint8_t bits;    /* 1 to 64; unsigned: 1 to 63 */
-    uint64_t offset; /* of its first bit */
-    int64_t number;  /* to set or add */
+    uint8_t bits;    /* the width: 1 to 64, or 1 to 63 if unsigned */
+    uint64_t offset; /* the offset of the field's first bit */
+    int64_t number;  /* the value for SET, or the increment for INCRBY */
 };
 
 /* A field as an argument of an op (kv/op/op.h):

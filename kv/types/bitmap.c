@@ -146,7 +146,7 @@ static void bitop_cost(const struct estimate *estimate)
         longest = larger(longest, size);
     }
     estimate->cost->work += longest * WORK_BYTE;
-    estimate->cost->sources = 1; /* only the longest counts */
+    estimate->cost->sources = 1; /* the result is as long as one source, however many there are */
     estimate->cost->memory_bytes += longest + to->size + COST_ITEM_BYTES;
     cost_writes_value(estimate, longest);
     cost_replies(estimate, 0);

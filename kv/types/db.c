@@ -26,7 +26,8 @@ static void flushdb(struct kv *kv, const struct op_context *ctx)
     op_reply_plain(ctx, KV_REPLY_OK);
 }
 
-/* The work of a flush is estimated by the size of the hash tables that it replaces. */
+/* A flush replaces the KV_SLOTS table headers of each database, so their size is its estimated
+ * work. The number of keys is not counted: many keys are freed later (kv/store/clear.c). */
 static void flushdb_cost(const struct estimate *estimate)
 {
     uint64_t databases = estimate->op->numbers[0] == 0 ? 1 : estimate->kv->store->database_count;

@@ -11,14 +11,15 @@ op_read_fn elements_has;      /* HEXISTS, SISMEMBER */
 op_read_fn elements_random;   /* HRANDFIELD, SRANDMEMBER, ZRANDMEMBER */
 op_read_fn elements_scan;     /* HSCAN, SSCAN, ZSCAN */
 
-/* HSET and SADD: adds the elements after the op's key, and counts the new ones. `replaces`: also those
- * that exist are written. Returns false if it has replied with an error. */
+/* HSET and SADD: adds the elements after the op's key, and counts the new ones. With `replaces`,
+ * existing elements are overwritten. Returns false if it has replied with an error. */
 bool elements_put(struct kv *kv, const struct op_context *ctx, bool replaces, int64_t *added);
 /* A random rank below `count`. Advances the generator `random`. */
 uint32_t elements_random_rank(uint32_t count, uint64_t *random);
 
 /* Calls `reply` for each element that the op names after its key; with NULL for one that is missing. */
-void elements_reply_each(const struct kv *kv, const struct op_context *ctx, void (*reply)(const struct op_context *ctx, const struct element *found));
+void elements_reply_each(const struct kv *kv, const struct op_context *ctx,
+                         void (*reply)(const struct op_context *ctx, const struct element *found));
 /* Replies with the value of a field or the score of a member, or with null. */
 void element_reply_value(const struct op_context *ctx, const struct element *found);
 /* Replies with 1, or with 0 for NULL. */
@@ -29,7 +30,8 @@ static inline void element_reply_name(const struct op_context *ctx, const struct
     op_reply_bytes(ctx, element->name.bytes, element->name.size);
 }
 
-/* Replies with the header of a set of `count` members; and with a whole set. */
+/* op_reply_set() sends only the header of a set of `count` members; op_reply_members() sends a
+ * whole set. */
 void op_reply_set(const struct op_context *ctx, uint32_t count);
 void op_reply_members(const struct op_context *ctx, const struct collection *set);
 

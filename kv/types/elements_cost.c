@@ -183,8 +183,8 @@ void cost_scan_elements(const struct estimate *estimate)
     cost_replies(estimate, told + 3 * OP_REPLY_BYTES); /* two arrays, and the cursor's digits */
 }
 
-/* Counts a reply with the op's COUNT of elements; a negative one allows repetitions. Returns how many
- * elements that are, at most. */
+/* Counts a reply with the op's COUNT of elements; a negative COUNT allows repetitions. Returns the
+ * most elements that the reply can have. */
 static uint64_t picks(const struct estimate *estimate, enum cost_pick pick)
 {
     const struct kv_op *op = estimate->op;

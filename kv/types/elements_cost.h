@@ -8,15 +8,15 @@
 #define COST_ELEMENT_REPLY_BYTES (3 * OP_REPLY_BYTES)
 /* If a bound on the reply that needs no look-up is at most this, it is good enough. */
 #define COST_SMALL_REPLY 1024u
-#define OP_SCORE_BYTES 9u /* of a score in a packed element */
-#define OP_SOURCE_BYTES \
-    32u /* the memory that SUNION and the like need for each key that they read */
+#define OP_SCORE_BYTES 9u /* the size of a score in a packed element */
+/* The memory that SUNION and the like need for each key that they read. */
+#define OP_SOURCE_BYTES 32u
 
-/* A collection as it is now. */
+/* The size of a collection in the store now, without the writes in flight. */
 struct measured {
     uint64_t count, bytes;
     uint64_t reply_bytes; /* the size of a reply with all its elements */
-    uint64_t longest;     /* no element is longer */
+    uint64_t longest;     /* an upper bound on the size of any element */
 };
 /* Opens a key's collection. A key of another type counts as empty. */
 void cost_open(const struct estimate *estimate, const struct kv_argument *key,
@@ -29,7 +29,8 @@ bool cost_ranks_stay(const struct estimate *estimate);
 /* The bytes of the elements in a range of ranks, and the size of a reply with them. */
 uint64_t cost_bytes_at(const struct opened *opened, struct range range);
 uint64_t cost_reply_at(const struct opened *opened, struct range range);
-/* The same for any `count` different elements of a collection, after the writes in flight. */
+/* Upper bounds on the bytes of any `count` different elements of a collection, and on the size of a
+ * reply with them, after the writes in flight. */
 uint64_t cost_bytes_of_any(const struct estimate *estimate, const struct measured *now,
                            uint64_t count);
 uint64_t cost_reply_of_any(const struct estimate *estimate, const struct measured *now,
@@ -52,12 +53,12 @@ uint64_t cost_pops(const struct estimate *estimate, enum cost_pick pick);
 /* Counts that the op pops from one of its keys, at the cost that `pop` gives for a single key. */
 void cost_pops_any(const struct estimate *estimate, op_cost_fn *pop);
 
-/* Whole cost functions. */
+/* Ready-made values for a descriptor's `cost`. Each is for an op that: */
 op_cost_fn cost_put;           /* adds or replaces the elements that the op names */
 op_cost_fn cost_remove;        /* removes elements, and replies with a number */
 op_cost_fn cost_move_member;   /* moves the element that the op names to another key */
 op_cost_fn cost_all;           /* replies with all elements */
-op_cost_fn cost_some;          /* replies with its COUNT of random elements */
-op_cost_fn cost_scan_elements; /* HSCAN, SSCAN, ZSCAN */
+op_cost_fn cost_some;          /* replies with COUNT random elements */
+op_cost_fn cost_scan_elements; /* scans elements: HSCAN, SSCAN, ZSCAN */
 /* The `quick_reply_bound` of a read that replies with elements of its first key. */
 uint64_t cost_quick_reply_of_all(const struct kv *kv, const struct op_context *ctx);

@@ -21,7 +21,7 @@
 
 #define INDEX_BITS 14
 #define REGISTERS (1u << INDEX_BITS)
-#define HASH_BITS (64 - INDEX_BITS) /* those left of an element's hash to count zeros in */
+#define HASH_BITS (64 - INDEX_BITS) /* the bits of a hash in which zeros are counted */
 #define REGISTER_MASK 63u
 
 #define HEADER_SIZE 16u
@@ -45,7 +45,7 @@ static const char corrupt[] = "INVALIDOBJ Corrupted HLL object detected";
 struct hll {
     uint32_t size;
     bool has_changed;
-    uint64_t work; /* spent on searches for runs (kv/op/work.h) */
+    uint64_t work; /* the work spent on searches for runs (kv/op/work.h) */
     uint8_t bytes[SPARSE_SIZE_MAX];
 };
 
@@ -72,7 +72,7 @@ static void dense_raise(struct hll *hll, uint32_t index, uint8_t value)
 }
 
 struct run {
-    uint32_t size; /* of its encoding; 0: the value ends before it does */
+    uint32_t size; /* the bytes of the run's encoding; 0: the value is truncated */
     uint32_t length;
     uint8_t value;
 };
@@ -207,7 +207,8 @@ static bool raise_register(struct hll *hll, uint32_t index, uint8_t value)
 
 /* -- Keys -------------------------------------------------------------------------------------- */
 
-/* Why the header or the size of a string shows that it is no HyperLogLog; NULL: they do not. */
+/* Checks a string's header and size. Returns the error if it is not a HyperLogLog, otherwise
+ * NULL. */
 static const char *check_header(const struct kv_item *item)
 {
     if (item->value_size < HEADER_SIZE || memcmp(item->value, "HYLL", 4) != 0 ||

@@ -177,7 +177,8 @@ OP_DEFINE(MOVE, LEVEL(4), ACL(OP_UPDATES), .name = "move",
           .numbers = { OP_DATABASE }, .destination_database = move_database, .apply = move,
           .cost = rename_cost, .notify = move_notify);
 
-/* Approximate: slabs round sizes up, and other structures have spare room. */
+/* A key's overhead as MEMORY USAGE reports it. It is approximate: slabs round sizes up, and other
+ * structures have spare room. */
 #define ITEM_BYTES 24
 #define EXPIRY_BYTES 18
 

@@ -381,7 +381,7 @@ static uint32_t find_next(struct walk *walk, const struct kv_argument *wanted)
 /* How many elements a search may compare: the MAXLEN of LPOS, or all. */
 static uint64_t search_max(const struct kv_op *op)
 {
-    struct kv_argument arguments[3]; /* key, element, how many to look at */
+    struct kv_argument arguments[3]; /* key, element, MAXLEN */
 
     if (op->opcode != KV_OP_LPOS || op->count < 3)
         return UINT32_MAX;
@@ -420,7 +420,7 @@ struct matches {
  * numbers decide whether an op in the log is refused, so they never change. */
 #define ELEMENT_LENGTH UINT64_C(32)
 #define CUT_LENGTH UINT64_C(8192)
-#define LENGTH_A_WORK 4u                    /* so much length is one unit of work */
+#define LENGTH_A_WORK 4u                    /* a search of this length is one unit of work */
 #define OLD_LENGTH_MAX (UINT64_C(48) << 20) /* for LINSERT and LREM below feature level 5 */
 
 /* The length of a search through the whole list, which is also the price of rebuilding it. */

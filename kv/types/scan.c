@@ -24,7 +24,7 @@ _Static_assert((uint64_t)KV_SLOTS << POINT_BITS == KV_CURSOR_MAX + 1,
 
 struct key_walk {
     const struct kv *kv;
-    uint32_t slot; /* KV_SLOTS: the end */
+    uint32_t slot; /* KV_SLOTS once the scan is complete */
     uint64_t point;
     uint32_t steps;
 };
@@ -279,7 +279,7 @@ OP_DEFINE(KEYS, LEVEL(3), ACL(OP_LISTS_KEYS), .name = "keys", .flags = OP_SEARCH
 
 struct choice {
     const struct kv *kv;
-    uint64_t from, last; /* points */
+    uint64_t from, last; /* the part to search, as a range of table_point() values */
     uint64_t random, least;
     uint32_t item;
 };

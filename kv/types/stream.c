@@ -7,7 +7,7 @@
 
 /* -- Adding and removing ----------------------------------------------------------------------- */
 
-/* The id after this one, or the same if it is the highest possible. */
+/* The id after this one. The highest possible id is returned unchanged. */
 static struct stream_id next_id(const struct stream_id *id)
 {
     if (id->seq < UINT64_MAX)
@@ -42,8 +42,8 @@ static bool choose_id(const struct kv *kv, const struct op_context *ctx,
     return false;
 }
 
-/* To remove a hundred entries costs little more than to remove one. The sizes are those of a node of
- * Redis's streams. */
+/* How many entries a trim with "~" removes at a time: as many as a node of a Redis stream would
+ * hold. To remove a hundred entries costs little more than to remove one. */
 static uint32_t batch_of(const struct stream *stream)
 {
     const struct collection *elements = &stream->opened.elements;
@@ -99,7 +99,7 @@ static struct kv_argument pack_fields(const struct kv_op *op, uint8_t *bytes)
 static void xadd(struct kv *kv, const struct op_context *ctx)
 {
     const size_t size = ctx->op->arguments_size + ctx->op->count; /* bounds the packed fields */
-    struct kv_argument arguments[3]; /* key, id, the least id to be kept */
+    struct kv_argument arguments[3];                              /* key, id, MINID */
     struct stream stream;
     struct stream_id id;
 
@@ -152,7 +152,7 @@ OP_DEFINE(XADD, LEVEL(4), ACL(OP_WRITES), .name = "xadd", .types = OP_TYPE_STREA
 
 static void xtrim(struct kv *kv, const struct op_context *ctx)
 {
-    struct kv_argument arguments[2]; /* key, the least id to be kept */
+    struct kv_argument arguments[2]; /* key, MINID */
     struct stream stream;
 
     op_arguments(ctx, arguments, 2);
@@ -217,7 +217,7 @@ static void xsetid(struct kv *kv, const struct op_context *ctx)
 {
     const uint64_t added = (uint64_t)ctx->op->numbers[0];
     const bool has_added = op_has(ctx, XSETID_ENTRIESADDED);
-    struct kv_argument arguments[3]; /* key, id, deleted id */
+    struct kv_argument arguments[3]; /* key, last id, MAXDELETEDID */
     struct stream stream;
 
     op_arguments(ctx, arguments, 3);
@@ -282,7 +282,7 @@ OP_DEFINE(XLEN, LEVEL(4), ACL(OP_METADATA), .name = "xlen", .types = OP_TYPE_STR
 static struct range ranks_between_ids(const struct op_context *ctx, const struct stream *stream)
 {
     const int64_t most = ctx->op->numbers[0];
-    struct kv_argument arguments[3]; /* key, ids */
+    struct kv_argument arguments[3]; /* key, start, end */
 
     op_arguments(ctx, arguments, 3);
     const struct stream_id first = stream_read_id(&arguments[1]);

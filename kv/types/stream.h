@@ -6,10 +6,10 @@
 #include "kv/op/op.h"
 
 #define XADD_NOMKSTREAM 0x0002u
-#define XTRIM_MAXLEN 0x0800u /* also of XADD */
-/* "~", also of XADD, from feature level 5 on. Entries are removed in whole batches, unless all are due.
- * A batch has XTRIM_BATCH entries; or fewer, at least one, that have XTRIM_BATCH_BYTES at the average
- * size of the stream's elements. LIMIT applies after that. */
+#define XTRIM_MAXLEN 0x0800u /* XTRIM and XADD */
+/* The "~" of XTRIM and XADD, from feature level 5 on. Entries are removed in whole batches, unless
+ * all are due. A batch has XTRIM_BATCH entries; or fewer, at least one, that have XTRIM_BATCH_BYTES
+ * at the average size of the stream's elements. LIMIT applies after that. */
 #define XTRIM_ABOUT 0x0004u
 #define XTRIM_BATCH 100u
 #define XTRIM_BATCH_BYTES 4096u

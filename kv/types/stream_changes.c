@@ -56,7 +56,7 @@ static void reply_change(const struct op_context *ctx, const struct change *chan
 struct news {
     struct change_feed_cursor from;
     uint32_t count;
-    uint64_t told; /* bytes */
+    uint64_t told; /* the size of the reply with these changes */
 };
 
 /* Finds the changes for XREAD. `after` is an id of 16 bytes, 1 byte for the last change, or empty

@@ -11,7 +11,7 @@
 
 #define SHARED STREAM_SHARED
 #define SETS_MAX STREAM_SETS_MAX
-#define SETS_FROM_BYTES 1024u /* of a stream */
+#define SETS_FROM_BYTES 1024u /* a stream of fewer bytes gets no shared names */
 #define NAMES_MIN 16u         /* fewer bytes of names are not worth sharing */
 #define NAMES_MAX 239u
 

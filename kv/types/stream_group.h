@@ -5,7 +5,7 @@
 
 #define XGROUP_MKSTREAM 0x0001u
 #define XREADGROUP_NOACK 0x0001u
-#define XCLAIM_JUSTID 0x0200u /* also of XAUTOCLAIM */
+#define XCLAIM_JUSTID 0x0200u /* XCLAIM and XAUTOCLAIM */
 #define XCLAIM_FORCE 0x0400u
 
 enum kv_group_action {
@@ -20,5 +20,5 @@ enum kv_stream_info {
     XINFO_FULL,
     XINFO_GROUPS,
     XINFO_CONSUMERS,
-    XINFO_UNREAD /* only the leader asks for it: how many entries the group has not read */
+    XINFO_UNREAD /* internal, for waking blocked clients: how many entries the group has not read */
 };

@@ -10,15 +10,16 @@
 struct group {
     uint64_t number;
     struct stream_id last; /* the id of the last entry that was delivered */
-    uint64_t read_1;       /* how many entries it has read */
+    uint64_t read_1;       /* Redis's entries-read of the group */
 };
 struct consumer {
     uint64_t number;
-    uint64_t seen_ms, active_ms_1; /* when it asked for entries, and when it got some */
+    /* Redis's seen-time (last attempt to read) and active-time (last success) */
+    uint64_t seen_ms, active_ms_1;
 };
 struct pending {
-    uint64_t consumer, since_ms,
-        times; /* its consumer's number, its last delivery, how many deliveries */
+    /* the number of the entry's consumer, its last delivery time, and its delivery count */
+    uint64_t consumer, since_ms, times;
 };
 
 bool group_find(const struct stream *stream, const struct kv_argument *name, struct group *group);

@@ -350,7 +350,7 @@ static void xclaim(struct kv *kv, const struct op_context *ctx)
 static void xautoclaim(struct kv *kv, const struct op_context *ctx)
 {
     const uint64_t most = (uint64_t)ctx->op->numbers[1];
-    struct kv_argument arguments[4]; /* key, group, consumer, the id to begin with */
+    struct kv_argument arguments[4]; /* key, group, consumer, start */
     struct stream_id next = { 0, 0 };
     struct claim claim;
 

@@ -12,7 +12,7 @@ void stream_cost_reply(const struct estimate *estimate, uint64_t told);
 void stream_cost_entries(const struct estimate *estimate, const struct stream *stream,
                          struct range wanted);
 
-/* What the first 7 fields of XINFO STREAM are made from. */
+/* The values behind the first 7 fields of XINFO STREAM. */
 struct stream_summary {
     uint64_t count, added; /* entries now, and entries ever added */
     struct stream_id first, last, deleted;

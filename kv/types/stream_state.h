@@ -44,7 +44,8 @@ static inline bool stream_exists(const struct stream *stream)
 /* Builds the name of an element, or a prefix of several names. `rest` may be NULL. */
 struct stream_name stream_name(enum stream_part part, const uint64_t *numbers, uint32_t count,
                                const struct kv_argument *rest);
-struct stream_name stream_name_of_id(const struct stream_id *id); /* of an entry */
+/* The name of the entry with this id. */
+struct stream_name stream_name_of_id(const struct stream_id *id);
 
 /* These read or write the value of an element as a struct that has only uint64_t fields. A read
  * leaves `value` unchanged if the element is missing. stream_read() takes an element that was found
@@ -58,16 +59,16 @@ void stream_set(struct kv *kv, struct stream *stream, const struct stream_name *
 struct kv_argument stream_text(const struct stream *stream, const struct stream_name *name);
 void stream_set_text(struct kv *kv, struct stream *stream, const struct stream_name *name,
                      const struct kv_argument *text);
-void stream_set_head(struct kv *kv,
-                     struct stream *stream); /* creates the key, even without entries */
+/* Stores `stream->head`. That creates the key, even if the stream has no entries. */
+void stream_set_head(struct kv *kv, struct stream *stream);
 void stream_remove(struct kv *kv, struct stream *stream, const struct stream_name *name);
 
-/* The rank of the first element whose name is at least `name`; and of the first whose name is
- * greater. */
+/* stream_before() is the rank of the first element whose name is at least `name`; stream_up_to()
+ * that of the first whose name is greater. */
 uint32_t stream_before(const struct stream *stream, const struct stream_name *name);
 uint32_t stream_up_to(const struct stream *stream, const struct stream_name *name);
-/* The rank of the first entry whose id is at least `id`; of the first with a greater id; and of the
- * very first. */
+/* stream_before_id() is the rank of the first entry whose id is at least `id`; stream_up_to_id()
+ * that of the first with a greater id; stream_first() that of the oldest entry. */
 uint32_t stream_before_id(const struct stream *stream, const struct stream_id *id);
 uint32_t stream_up_to_id(const struct stream *stream, const struct stream_id *id);
 uint32_t stream_first(const struct stream *stream);
@@ -98,15 +99,15 @@ uint32_t stream_print_id(const struct stream_id *id, uint8_t text[STREAM_ID_TEXT
 
 void stream_reply_id(const struct op_context *ctx, const struct stream_id *id);
 
-/* What an argument of an op on streams may be. */
+/* The kinds of arguments that stream ops have, for validating them. */
 enum stream_argument {
     STREAM_ANY, /* a key, a field or a value */
     STREAM_ID,
-    STREAM_ID_OR_NONE,  /* may be empty */
-    STREAM_NEW_ID,      /* of XADD: an id; its first 8 bytes for "ms-*"; empty for "*" */
-    STREAM_READ_ID,     /* of XREAD: an id; 1 byte for "+"; empty for "$" */
-    STREAM_GROUP_NAME,  /* of a consumer group or a consumer */
-    STREAM_TIME_AND_ID, /* of XCLAIM: 8 bytes, then an id */
+    STREAM_ID_OR_NONE,  /* an id, or empty */
+    STREAM_NEW_ID,      /* XADD's id: a whole id; its first 8 bytes for "ms-*"; empty for "*" */
+    STREAM_READ_ID,     /* XREAD's id: a whole id; 1 byte for "+"; empty for "$" */
+    STREAM_GROUP_NAME,  /* the name of a consumer group or a consumer */
+    STREAM_TIME_AND_ID, /* for XCLAIM: a time of 8 bytes, then an id */
 };
 /* Whether the op's arguments are of these kinds. STREAM_ARGUMENTS repeats the last kind for further
  * arguments, and STREAM_ARGUMENTS_EACH repeats the whole list, once for each stream. */

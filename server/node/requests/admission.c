@@ -80,8 +80,8 @@ const char *node_why_no_room(const struct node *node, size_t size)
     return NULL;
 }
 
-/* The bytes that writes in flight may add to the store: data in `grown`, and entries of consumer
- * groups' pending lists in `pending`. */
+/* The bytes that writes in flight may add to the store: data in `memory_bytes`, and entries of
+ * consumer groups' PELs in `pel_bytes`. */
 static struct kv_cost cost_ahead(const struct node *node)
 {
     const struct node_pending *state = &node->pending;

@@ -19,7 +19,7 @@ bool node_multi_needs_overlay(const struct node *node, const struct client *clie
 /* An upper bound on the size of a request's reply, for clients_owner.value_size. The bound
  * includes values that this client's pending writes may store. */
 uint32_t node_value_size(void *context, const struct client *client, struct request *request);
-/* Whether any node serves this client, by forwarding if needed. Other clients must find the
+/* Whether every node serves this client, by forwarding if needed. Other clients must find the
  * leader themselves. */
 bool node_serves(const struct node *node, const struct client *client);
 /* Returns why the disks have no space for `size` more bytes in the turn's batch, or NULL if they

@@ -23,7 +23,7 @@ struct node_backup {
 enum client_verdict node_take_backup(struct node *node, struct client *client,
                                      const struct request *request);
 void node_backup_turn(struct node *node);
-/* when the backup needs a turn; 0: never */
+/* When the backup next needs a turn of the event loop; 0: never. */
 uint64_t node_backup_deadline_ns(const struct node *node);
 /* Call it when the snapshot for which the backup waits has failed. */
 void node_backup_failed(struct node *node, int code, const char *why);

@@ -30,7 +30,7 @@ struct node;
 
 /* The connections that get a reply when a batch is applied. */
 struct group_members {
-    /* connections with writes in the batch; blocked clients with pops in it */
+    /* how many connections have writes in the batch, and how many blocked clients have pops */
     uint32_t writers, pops;
 };
 

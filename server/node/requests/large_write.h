@@ -27,7 +27,7 @@ bool node_is_large(const struct kv_record *record);
  * the copy is complete, and the record can become the turn's batch. */
 bool node_copy_large(struct node *node, const struct client *client,
                      const struct kv_record *record);
-/* makes the write the turn's batch; returns its entry's size */
+/* Makes the copied write the turn's batch. Returns the size of its entry. */
 size_t node_take_large(struct node *node);
 /* Whether a large write is the turn's batch or about to be, so that no other record may join the
  * batch. */

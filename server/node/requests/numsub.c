@@ -58,7 +58,7 @@ bool node_count_subscribers(void *context, struct subscriber_counts *asked)
     struct node_numsub *numsub = &node->numsub;
     bool is_ours = numsub->request == asked->request;
 
-    /* counts that are complete but uncollected block no other client */
+    /* a finished count that its client has not fetched yet does not hold up other clients */
     if (!is_ours && is_in_flight(node))
         return false;
     if (!is_ours)

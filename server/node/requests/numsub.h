@@ -14,7 +14,7 @@
 
 struct node_numsub {
     uint64_t number;  /* the number of the last request to the other nodes */
-    uint64_t request; /* the client request that is being counted for; 0: none */
+    uint64_t request; /* the client's request for which the nodes are counting; 0: none */
     uint64_t asked_ns;
     uint32_t count; /* how many Pub/Sub channels are counted */
     uint32_t *subscribers;

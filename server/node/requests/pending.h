@@ -42,7 +42,8 @@ struct node_batch {
     uint64_t proposed_ns;
     /* bytes that the batch may add to the store, beyond its records' own size */
     uint64_t grown;
-    uint64_t work, given, added; /* sums over the batch's ops: see struct kv_cost */
+    /* sums of `work`, `pel_entries` (given) and `page_bytes` (added) of the ops' struct kv_cost */
+    uint64_t work, given, added;
     struct group_members members;
     struct pending_list requests, after;
 };
@@ -65,7 +66,7 @@ struct node_pending {
     /* during a proposal: the batch's bytes, if the log may keep them without a copy */
     struct shared *proposed;
     uint32_t commands;
-    /* sums over the ops of the turn's batch: see struct kv_cost */
+    /* the costs of the turn's batch so far, as in struct node_batch */
     uint64_t grown, work, given, added;
     /* Scripts come first in the entry, so ops that were admitted earlier may copy what the
      * scripts add to keys. `overtaking` is the size of those additions, and `sources` counts the
@@ -80,18 +81,18 @@ struct node_pending {
     uint64_t batch_first, batch_last; /* batch numbers begin at 1 */
     /* the longest value and element written since the ring was last empty */
     uint32_t value_size_max, element_size_max;
-    /* `takes` of struct kv_in_flight, since the ring was last empty */
+    /* some write since the ring was last empty moves values to other keys (kv_cost.takes) */
     bool takes_values;
     /* sums over all proposed, unapplied batches */
     uint64_t grown_before, work_before, given_before, added_before;
-    /* `collection` of struct kv_in_flight, which holds until the batch `collection_batch` is
-     * applied. */
+    /* `moved_weight` of struct kv_in_flight: the weight of the elements that writes in flight may
+     * copy or move to other keys. It holds until the batch `collection_batch` is applied. */
     uint64_t collection, collection_batch;
     struct node_round rounds[NODE_ROUNDS_MAX]; /* a ring; the last round still collects reads */
     uint64_t round_first, round_last;
     uint64_t ticket_last, ticket_confirmed; /* see node_confirm_leader() */
-    struct pending_list
-        expiring; /* released reads that wait for a key to expire (expired_keys.h) */
+    /* confirmed reads that wait for a key to expire (expired_keys.h) */
+    struct pending_list expiring;
 };
 
 void node_pending_init(struct node_pending *state);
@@ -143,7 +144,7 @@ struct pending_list *node_pending_for(struct node *node, uint64_t index);
 /* Ends the oldest batch, once it is applied and its writes have their replies. Returns the reads
  * that waited for the batch, which the caller must serve at once. */
 struct pending_list *node_end_batch(struct node *node);
-/* node_propose_batch() proposes the turn's batch as one log entry, if that is possible. */
+/* Whether node_propose_batch() can propose the turn's batch as one log entry now. */
 bool node_can_propose_batch(const struct node *node); /* if false, waiting alone does not help */
 void node_propose_batch(struct node *node);
 /* Completes a pending request whose reply was already passed to the client's listener. */

@@ -220,7 +220,7 @@ static const char *why(struct node *node, const char *format, uint32_t id)
     return node->refusal_text;
 }
 
-/* The text for a refusal; NULL if the change was accepted. */
+/* The error text for a change that Raft has refused; NULL if it was accepted. */
 static const char *refusal_words(enum raft_refusal refusal)
 {
     switch (refusal) {

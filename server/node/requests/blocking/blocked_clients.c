@@ -572,7 +572,7 @@ uint64_t node_blocking_deadline_ns(const struct node *node)
         sooner(&deadline_ns, heap_first(&blocking->due)->rank);
     if (has_caught_up(node))
         sooner(&deadline_ns, blocking->back_ns);
-    /* after that time, no client is left that this deadline would refuse */
+    /* once that time has passed, all clients that it affects were refused */
     if (alone_ns > node->now_ns)
         sooner(&deadline_ns, alone_ns);
     else if (node_alone_doubt_ns(node) > node->now_ns)

@@ -19,6 +19,9 @@
  *   3. The origin registers the clients that are still blocked, with their ages, so they keep
  *      their order. No earlier pop can come any more, so no client is served twice.
  *
+ * The origin's side of this is sync_with_leader() in blocked_clients.c; the leader's side is
+ * send_last_entries() in leader_queue.c.
+ *
  * A timeout never hides an element: a client gets its null reply only after the leader has
  * confirmed that it has logged no pop for the client, and will log none. If the origin unblocks
  * a client in any other way, it cancels the registration, or the leader would still pop for it.
@@ -103,9 +106,9 @@ struct node_blocking {
     uint64_t origin; /* identifies this process in the log; 0: no client has blocked yet */
     uint64_t bytes;  /* memory charged against BLOCKING_BYTES_MAX */
     struct heap due;
-    struct list_link unsent,
-        /* clients with a registration or cancellation still to send, and those without */
-        registered;
+    /* `unsent` has the clients with a registration or cancellation still to send; `registered`
+     * has those without. */
+    struct list_link unsent, registered;
     struct list_link woken; /* XREAD clients whose streams have changed (xread.h) */
     struct list_link back;  /* clients whose registrations the leader has returned */
     /* `back` registers again once this index is applied, and not before this time */

@@ -23,7 +23,7 @@ struct reader {
 struct filter {
     struct kv_listener to; /* no listener if the client has turned replies off */
     struct buffer ids;     /* for each stream, the id after which the client reads next */
-    uint64_t reply_bytes;  /* bytes */
+    uint64_t reply_bytes;  /* the size of the reply so far */
     bool is_again, has_begun, is_nothing;
 };
 

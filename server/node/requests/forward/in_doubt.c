@@ -182,7 +182,7 @@ static struct forward_queue *find_forwarded(struct node *node, uint64_t term,
         struct forward_queue *queue = &node->forward.queues[i];
         *number = queue->base + record->sequence;
         if (queue->identity == record->client && queue->term == term)
-            /* NULL: already replied to */
+            /* NULL if the request's outcome is already known */
             return *number >= queue->seen && *number < queue->last ? queue : NULL;
     }
     return NULL;

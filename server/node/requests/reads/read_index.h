@@ -18,7 +18,7 @@
 
 struct node;
 
-/* ReadIndex requests that have no reply, or whose reads wait for the store */
+/* The most ReadIndex requests that have no reply, or whose reads wait for the store. */
 #define NODE_READS_MAX 64
 #define READS_IN_FLIGHT_NS 1000000u
 
@@ -35,7 +35,7 @@ struct node_read_index {
 struct read_probes {
     uint64_t count;       /* how many ReadIndex requests with a probe have finished */
     uint64_t finished_ns; /* when the last probe finished; 0: never */
-    bool has_succeeded;   /* a read would have been served in place of the last probe */
+    bool has_succeeded;   /* the last probe showed that a read would be served */
     char why[256];        /* why the last probe failed */
 };
 

@@ -138,7 +138,7 @@ struct kv_cost node_script_run_cost(const struct node *node);
 /* Whether the log, the store and the disk have space for the run's writes. A script cannot wait
  * once it runs, so the last script of a turn may take the entry past UncommittedBytes. */
 bool node_script_run_has_room(const struct node *node);
-extern const char node_script_out_of_room[]; /* the OOM error if they have not */
+extern const char node_script_out_of_room[]; /* the OOM error for a run that lacks space */
 /* node_log_literal() adds bytes, such as a reply, to the run's record as a literal op, which
  * changes nothing in the store. node_may_log_literal() says whether they fit. */
 bool node_may_log_literal(const struct node *node, size_t size);
