@@ -22,6 +22,6 @@ kv_lib = static_library('kv',
   'types/stream_changes.c', 'types/stream_field_names.c', 'types/stream_info.c', 'types/stream_pel.c',
   'types/stream_read_group.c', 'types/stream_reply.c', 'types/stream_state.c',
   type_sources,
-  'dispatch.c', 'multi.c', 'record.c',
+  'dispatch.c', 'held.c', 'multi.c', 'record.c',
   'overlay/frozen.c', 'overlay/overlay.c', 'overlay/overlay_scan.c',
   include_directories: root_inc)

@@ -5,6 +5,7 @@
 
 #include "kv/base/bytes.h"
 #include "kv/dispatch.h"
+#include "kv/held.h"
 #include "kv/store/state.h"
 
 #define FLAG_IDENTITY 0x01u
@@ -205,7 +206,11 @@ size_t kv_record_check(const uint8_t *bytes, size_t size, struct kv_record *reco
 void kv_apply(struct kv *kv, const struct kv_record *record, const struct kv_listener *listener)
 {
     const struct kv_op op = kv_record_op(record);
-    kv_op_apply(kv, &op, listener);
+
+    if (record->has_identity && kv_op_holds(&op))
+        held_apply_pop(kv, record, listener);
+    else
+        kv_op_apply(kv, &op, listener);
 }
 
 /* Prefetches only the first key of each record. An op with many keys prefetches the others

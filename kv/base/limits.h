@@ -10,6 +10,7 @@
 #define KV_HASH_KEY_SIZE 16         /* bytes of the cluster's secret key for SipHash */
 #define KV_SLOTS 16384              /* hash slots, as in Redis Cluster */
 #define KV_DATABASES 16             /* databases that clients can SELECT */
-/* The number of one more database, which holds the ACL users and which no client can select. */
+/* Two more databases, which no client can select: the ACL users, and held pops (kv/held.h). */
 #define KV_USERS KV_DATABASES
-#define KV_ALL_DATABASES (KV_DATABASES + 1)
+#define KV_HELD (KV_DATABASES + 1)
+#define KV_ALL_DATABASES (KV_DATABASES + 2)

@@ -62,6 +62,7 @@ enum {
     /* the op reads the live store, even if the client has frozen the key */
     OP_NOT_FROZEN = 1 << 13,
     OP_CHANGES_USERS = 1 << 14,
+    OP_RELEASES = 1 << 15, /* it ends a held pop (kv/held.h) */
 };
 
 /* The arguments of an op, in this order: `keys` keys and `values` other arguments; then either up to

@@ -56,6 +56,9 @@
 #define KV_AT_OLD 0x8000u
 /* LPOP, SPOP, HRANDFIELD and the like: the client gave a COUNT, which is the second number. */
 #define KV_WITH_COUNT 0x0800u
+/* LMPOP and ZMPOP of a blocked client, from feature level 5 on: the store holds the popped elements
+ * until their delivery is confirmed (kv/held.h). */
+#define KV_HOLD 0x2000u
 /* HRANDFIELD WITHVALUES, and WITHSCORES of all commands on sorted sets. */
 #define KV_WITH_VALUES 0x0001u
 /* APPEND, SETRANGE, SETBIT and BITFIELD, from feature level 4 on: a long string is changed in place,

@@ -63,7 +63,8 @@
     X(ACL_SETUSER, 56) \
     X(ACL_DELUSER, 57) \
     X(PFADD, 58) \
-    X(PFMERGE, 59)
+    X(PFMERGE, 59) \
+    X(RELEASE, 60)
 
 /* Reads, numbered from KV_FIRST_READ. The log contains them only within a transaction. */
 #define KV_READ_OPCODES(X) \

@@ -43,6 +43,31 @@ static void remove_all(struct kv *kv)
         kv_empty_slot(kv, slot);
 }
 
+/* -- Held pops --------------------------------------------------------------------------------- */
+
+void kv_held_tag(uint32_t database, uint8_t tag[KV_HELD_TAG_SIZE])
+{
+    tag[0] = '{';
+    tag[1] = (uint8_t)('a' + database);
+    tag[2] = '}';
+}
+
+uint32_t kv_held_slot(uint32_t database)
+{
+    uint8_t tag[KV_HELD_TAG_SIZE];
+
+    kv_held_tag(database, tag);
+    return kv_slot(tag, sizeof tag);
+}
+
+void kv_clear_held(struct kv *kv)
+{
+    struct kv *held = kv_database_of(kv, KV_HELD);
+
+    if (held->keys > 0)
+        kv_empty_slot(held, kv_held_slot((uint32_t)(kv - kv->store->databases)));
+}
+
 /* -- Putting aside ----------------------------------------------------------------------------- */
 
 static void put_aside(struct kv *kv)

@@ -6,7 +6,9 @@
 #include "kv/store/chunk_hash.h"
 
 _Static_assert(KV_DATABASES == 1u << 4, "all that fits is a number");
-#define USER 15 /* in the byte for database and type: the item is an ACL user */
+/* In the byte for database and type: the item is an ACL user, or a part of a held pop. */
+#define USER 15
+#define HELD 14
 
 bool kv_image_is_valid(const struct kv_image *image)
 {
@@ -42,7 +44,7 @@ enum { FORM_WHOLE, FORM_CHUNK_HASHED, FORM_LARGE, FORM_PART = 255 };
 bool kv_item_is_valid(const struct kv_item *item)
 {
     return item->database < KV_ALL_DATABASES && item->type <= KV_TYPE_STREAM &&
-           (item->database != KV_USERS || item->type == KV_TYPE_STRING) &&
+           (item->database < KV_DATABASES || item->type == KV_TYPE_STRING) &&
            (!item->is_large || item->type != KV_TYPE_STRING) &&
            (!item->is_part || (item->key_size == 0 && item->type == KV_TYPE_STRING)) &&
            item->key_size <= KV_KEY_SIZE_MAX && item->value_size <= KV_VALUE_SIZE_MAX &&
@@ -60,8 +62,9 @@ void kv_item_head_encode(const struct kv_item *item, uint8_t *bytes)
                : item->is_large        ? FORM_LARGE
                : item->is_chunk_hashed ? FORM_CHUNK_HASHED
                                        : FORM_WHOLE;
-    bytes[3] =
-        item->database == KV_USERS ? USER : (uint8_t)(item->database << 4 | (uint32_t)item->type);
+    bytes[3] = item->database == KV_USERS  ? USER
+               : item->database == KV_HELD ? HELD
+                                           : (uint8_t)(item->database << 4 | (uint32_t)item->type);
     bytes_store(bytes + 4, 4, item->value_size);
     bytes_store(bytes + 8, 8, item->version);
     bytes_store(bytes + 16, 8, item->expires_ms);
@@ -69,9 +72,12 @@ void kv_item_head_encode(const struct kv_item *item, uint8_t *bytes)
 
 bool kv_item_head_decode(const uint8_t *bytes, struct kv_item *item)
 {
+    const uint32_t database = bytes[3] == USER   ? KV_USERS
+                              : bytes[3] == HELD ? KV_HELD
+                                                 : bytes[3] >> 4;
     const struct kv_item found = {
-        .database = bytes[3] == USER ? KV_USERS : bytes[3] >> 4,
-        .type = bytes[3] == USER ? KV_TYPE_STRING : (enum kv_type)(bytes[3] & 15),
+        .database = database,
+        .type = database >= KV_DATABASES ? KV_TYPE_STRING : (enum kv_type)(bytes[3] & 15),
         .is_large = bytes[2] == FORM_LARGE,
         .is_part = bytes[2] == FORM_PART,
         .is_chunk_hashed = bytes[2] == FORM_CHUNK_HASHED,

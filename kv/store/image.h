@@ -6,7 +6,7 @@
  *     offset size
  *     0      8    version counter: the highest version ever given, at most KV_VERSION_MAX
  *     8      8    clock, ms
- *     16     8    keys, with expired keys that are not yet freed, and users
+ *     16     8    keys, with expired keys that are not yet freed, users and held pops
  *     24     8    digest of the whole state (kv_digest)
  *
  * An item is a header of KV_ITEM_HEAD_SIZE bytes, then its key, then its value. That of a
@@ -18,7 +18,7 @@
  *                 is its number of elements, 4 bytes, and parts follow; 255: a part of the last
  *                 large collection, with the same version
  *     3      1    type of the value (enum kv_type); in the upper 4 bits: number of the database;
- *                 15: a user (kv/types/acl.h)
+ *                 15: a user (kv/types/acl.h); 14, from feature level 5 on: a held pop (kv/held.h)
  *     4      4    value size, 0 to KV_VALUE_SIZE_MAX
  *     8      8    version, 1 to KV_VERSION_MAX
  *     16     8    expiry, ms of the log clock; 0: never; at most KV_EXPIRES_MS_MAX

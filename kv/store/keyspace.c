@@ -525,7 +525,9 @@ void kv_stats(const struct kv *kv, struct kv_stats *stats)
     };
     (void)kv_next_to_expire(store, &stats->next_expiry_ms);
     for (uint32_t i = 0; i < store->database_count; i++) {
-        *(i == KV_USERS ? &stats->users : &stats->keys) += store->databases[i].keys;
+        *(i == KV_USERS  ? &stats->users
+          : i == KV_HELD ? &stats->held
+                         : &stats->keys) += store->databases[i].keys;
         stats->expiring += store->databases[i].expiry.heap.count;
         stats->memory_bytes += store->databases[i].memory.bytes;
     }

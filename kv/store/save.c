@@ -61,7 +61,7 @@ void kv_save_start(struct kv *kv, kv_save_item *save, void *context, struct kv_i
     *image = (struct kv_image){
         .last_version = store->last_version,
         .clock_ms = store->clock_ms,
-        .keys = stats.keys + stats.users,
+        .keys = stats.keys + stats.users + stats.held,
         .digest = kv_digest(kv),
         .unix_ms = store->unix_ms,
         .last_change = store->own_feed.last,

@@ -235,6 +235,13 @@ void kv_clear(struct kv *kv, uint64_t *few);
 /* Removes all keys from a slot, one by one. */
 void kv_empty_slot(struct kv *kv, uint32_t slot);
 
+/* The hash tag with which the names of a database's held pops begin (kv/held.h), and their slot. */
+#define KV_HELD_TAG_SIZE 3
+void kv_held_tag(uint32_t database, uint8_t tag[KV_HELD_TAG_SIZE]);
+uint32_t kv_held_slot(uint32_t database);
+/* Drops the held pops of a database. */
+void kv_clear_held(struct kv *kv);
+
 /* Removes a key, given the result of its look-up or its item's handle. */
 void kv_remove_key(struct kv *kv, struct place *place);
 void kv_remove_item(struct kv *kv, uint32_t item);

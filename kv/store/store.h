@@ -109,6 +109,7 @@ struct kv_stats {
     uint64_t keys;         /* includes expired keys that are not yet freed */
     uint64_t expiring;     /* how many of them have an expiry */
     uint64_t users;        /* ACL users (kv/types/acl.h) */
+    uint64_t held;         /* parts of held pops (kv/held.h) */
     uint64_t memory_bytes; /* allocated for keys, values and all structures */
     /* The memory if COPY had shared no pages. A snapshot has each copy whole, so a restart needs
      * this much. */

@@ -6,6 +6,7 @@ static void flush(struct kv *kv, uint64_t *few)
     if (kv->keys > 0)
         observe_database(kv, "flushdb");
     kv_clear(kv, few);
+    kv_clear_held(kv);
 }
 
 static void notify_swap(const struct store *store)

@@ -167,7 +167,7 @@ static struct kv_op lmpop_put_back(const struct kv_op *op)
  * the popped ones, or without COUNT the one. A null array if all lists are empty. */
 OP_DEFINE(LMPOP, LEVEL(4), ACL(OP_UPDATES), .name = "lmpop", .types = OP_TYPE_LIST,
           .flags = OP_TAKES_FIRST_FOUND, .arguments = { .repeat = 1, .repeats_key = true },
-          .numbers = { OP_UNUSED, OP_NATURAL }, .options = LIST_RIGHT | KV_WITH_COUNT,
+          .numbers = { OP_UNUSED, OP_NATURAL }, .options = LIST_RIGHT | KV_HOLD | KV_WITH_COUNT,
           .apply = lmpop, .cost = lmpop_cost, .notify = lpop_notify,
           .blocks = { .on = OP_ON_LIST, .put_back = lmpop_put_back });
 

@@ -502,8 +502,8 @@ static struct kv_op zmpop_put_back(const struct kv_op *op)
  * empty. */
 OP_DEFINE(ZMPOP, LEVEL(4), ACL(OP_UPDATES), .name = "zmpop", .types = OP_TYPE_ZSET,
           .flags = OP_TAKES_FIRST_FOUND, .arguments = { .repeat = 1, .repeats_key = true },
-          .numbers = { OP_UNUSED, OP_NATURAL }, .options = ZPOP_MAX | KV_WITH_COUNT, .apply = zmpop,
-          .cost = zmpop_cost, .notify = zpop_notify,
+          .numbers = { OP_UNUSED, OP_NATURAL }, .options = ZPOP_MAX | KV_HOLD | KV_WITH_COUNT,
+          .apply = zmpop, .cost = zmpop_cost, .notify = zpop_notify,
           .blocks = { .on = OP_ON_ZSET, .put_back = zmpop_put_back });
 
 /* -- Several sorted sets ----------------------------------------------------------------------- */

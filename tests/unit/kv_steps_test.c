@@ -3,6 +3,7 @@
  * finds a loop that counts no steps. */
 #include <time.h>
 
+#include "kv/held.h"
 #include "kv/types/bitmap.h"
 #include "kv/types/set.h"
 #include "kv/types/stream.h"
@@ -175,6 +176,7 @@ START_TEST(no_opcode_is_forgotten)
     bool is_named[KV_OPCODE_INDEXES] = { true };
 
     is_named[kv_opcode_index(KV_OP_MULTI)] = true; /* see below */
+    is_named[kv_opcode_index(KV_OP_RELEASE)] = true;
     for (int i = 0; i < LENGTH_OF(rows); i++)
         is_named[kv_opcode_index(rows[i].opcode)] = true;
     for (int i = 0; i < LENGTH_OF(short_ones); i++)
@@ -245,12 +247,40 @@ START_TEST(each_long_call_breathes)
 }
 END_TEST
 
+START_TEST(a_held_pop_and_its_return_breathe)
+{
+    uint8_t bytes[KV_OP_HEADER_SIZE + 8];
+    struct kv_op pop = { KV_OP_LMPOP, KV_HOLD | KV_WITH_COUNT, .numbers = { 0, 30000 } };
+    const struct kv_op back = kv_release_of(&(struct kv_held){ 0 }, RELEASE_RETURN);
+    bool breathes = false;
+
+    open_large();
+    kv_op_add(&pop, (const uint8_t *)"L", 1);
+    kv_op_encode(&pop, bytes);
+    const struct kv_record record = { KV_RECORD_OP, .has_identity = true, .value = bytes,
+                                      .value_size = (uint32_t)kv_op_size(&pop) };
+    for (int tries = 0; tries < TRIES && !breathes; tries++) {
+        const uint64_t began_ns = breathed_ns = processor_ns();
+        longest_ns = 0;
+        kv_apply(kv, &record, NULL);
+        breathe(NULL);
+        breathes = longest_ns <= (processor_ns() - began_ns) / PARTS_OF_CALL;
+        ck_assert(kv_has_held(kv));
+        const uint64_t back_ns = measure(&back);
+        breathes &= longest_ns <= back_ns / PARTS_OF_CALL;
+    }
+    ck_assert(breathes);
+    kv_free(kv);
+}
+END_TEST
+
 int main(void)
 {
     TCase *tc = tcase_create("steps");
     tcase_set_timeout(tc, 120);
     tcase_add_test(tc, no_opcode_is_forgotten);
     tcase_add_test(tc, each_long_call_breathes);
+    tcase_add_test(tc, a_held_pop_and_its_return_breathe);
 
     Suite *suite = suite_create("kv_steps");
     suite_add_tcase(suite, tc);

@@ -54,6 +54,7 @@ unit_tests = {
   'kv_image': [kv_lib],
   'kv_item': [kv_lib],
   'kv_load': [kv_twin, kv_lib],
+  'kv_held': [kv_op_text, kv_lib],
   'kv_memory': [kv_op_text, kv_lib],
   'kv_op': [kv_op_text, kv_lib],
   'kv_overlay': [kv_op_text, kv_twin, kv_lib],
