@@ -535,6 +535,7 @@ void clients_free(struct clients *clients)
     if (clients == NULL)
         return;
     clients_stop_listening(clients);
+    clients->owner.on_receipt = NULL;
     while (!list_is_empty(&clients->all)) {
         struct client *client = CONTAINER_OF(clients->all.next, struct client, in_all);
         client->outstanding = 0; /* they will never be completed */

@@ -63,6 +63,19 @@ enum client_unblock {
     CLIENT_UNBLOCK_ERROR, /* CLIENT UNBLOCK ERROR */
 };
 
+/* The owner's name for a reply whose receipt it awaits. */
+struct client_receipt {
+    uint64_t number;
+    uint32_t database;
+};
+
+/* What has become of such a reply (redis/receipts.h). */
+enum receipt_outcome {
+    RECEIPT_LOST,     /* the connection has ended, and the client may not have the reply */
+    RECEIPT_RECEIVED, /* the client has it, and keeps the connection */
+    RECEIPT_CLOSED,   /* the client has read it, and then closed the connection */
+};
+
 struct clients_owner {
     void *context;
     enum client_verdict (*on_request)(void *context, struct client *client,
@@ -76,6 +89,8 @@ struct clients_owner {
     bool (*add_subscriber_counts)(void *context, struct subscriber_counts *counts);
     /* Ends a blocked request. NULL: the owner does not support REQUEST_WAIT. */
     void (*on_unblock)(void *context, struct client *client, enum client_unblock why);
+    /* Reports whether a client has got a reply: see client_await_receipt(). */
+    void (*on_receipt)(void *context, struct client_receipt receipt, enum receipt_outcome outcome);
     /* Logs an event: a refused or closed connection, and the reason. */
     void (*on_note)(void *context, const char *message, const char *why);
     /* Long loops call steps_add(&clients->owner.steps). */
@@ -224,6 +239,9 @@ void client_expect_refusals(struct client *client);
 /* Blocks the client: its only pending request, a REQUEST_WAIT, may take for ever. No memory is
  * reserved for the reply, and on_unblock() may end it. */
 void client_begin_wait(struct client *client);
+/* Call it for a RESP client when its listener has a whole reply, before client_complete().
+ * on_receipt() is then called once, unless clients_free() comes first (redis/receipts.h). */
+void client_await_receipt(struct client *client, struct client_receipt name, uint64_t now_ns);
 /* Whether the connection is closed, so that no reply arrives. */
 bool client_is_gone(const struct client *client);
 /* To send a reply element by element, pass the elements to this listener, then call

@@ -101,6 +101,8 @@ void client_drop_input(struct client *client)
 {
     struct clients *clients = client->clients;
     ptrdiff_t count = transport_receive(client, clients->shared, CLIENT_SHARED_SIZE);
+    if (count == 0)
+        receipts_on_receive(client, 0);
     if (count == 0 || (count < 0 && count != -EAGAIN))
         client_close(client);
     else if (count == CLIENT_SHARED_SIZE || (count > 0 && client->has_hung_up))

@@ -531,6 +531,8 @@ static size_t receive(struct client *client, uint8_t *bytes, size_t size,
         size = PRESSURE_READ_BYTES;
     assert(size > 0);
     ptrdiff_t count = transport_receive(client, bytes, size);
+    if (count >= 0)
+        receipts_on_receive(client, (size_t)count);
     if (count > 0) {
         budget->bytes -= (size_t)count;
         if ((size_t)count < size && !client->has_hung_up)

@@ -69,3 +69,8 @@ void retries_on_pending(struct client *client, const struct request *request);
 void retries_on_complete(struct client *client);
 /* Call it before the owner gets a request. Returns false if it must be refused, with `refusal`. */
 bool retries_allow(struct client *client, const struct request *request, struct reply *refusal);
+
+/* These find out whether a client has got a reply (redis/receipts.h), and ignore other protocols. Call
+ * them when the transport has taken `size` bytes, and when it has received `size` bytes; 0: their end. */
+void receipts_on_send(struct client *client, size_t size);
+void receipts_on_receive(struct client *client, size_t size);

@@ -378,6 +378,7 @@ static void send_some(struct client *client)
     client->is_send_blocked = sent < 0 || (size_t)sent < size || transport_has_unsent(client);
     if (has_progress) {
         output_consume(&client->output, &clients->pool, (size_t)sent);
+        receipts_on_send(client, (size_t)sent);
         clients->unsent_bytes -= (size_t)sent;
         clients->memory_was_released = true;
     }

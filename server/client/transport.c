@@ -142,8 +142,10 @@ void transport_shutdown(struct client *client)
 
 size_t transport_unacknowledged(const struct client *client)
 {
-    return client_is_forwarded(client) ? 0
-                                       : os_unacknowledged(client->clients->os, client->source.fd);
+    if (client_is_forwarded(client))
+        return 0;
+    return os_unacknowledged(client->clients->os, client->source.fd) +
+           (client->tls != NULL ? client->tls->unsent : 0);
 }
 
 void transport_close(struct client *client)

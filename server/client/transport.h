@@ -51,6 +51,8 @@ bool transport_is_handshaking(const struct client *client);
 bool transport_has_unsent(const struct client *client);
 /* The connection will be closed at the end of the turn, so its memory no longer counts. */
 void transport_give_up(struct client *client);
+/* The bytes that were taken for sending, and that the client's system has not acknowledged. With TLS
+ * they are counted as encrypted, which is more. */
 size_t transport_unacknowledged(const struct client *client);
 /* Closes the socket, or ends the channel. */
 void transport_close(struct client *client);

@@ -1,6 +1,7 @@
 /* The life of sessions and of what they share, as the connection core sees it (client/protocol.h). */
 #include <stdlib.h>
 
+#include "server/base/deadline.h"
 #include "server/client/redis/arguments.h"
 #include "server/client/redis/commands/pubsub.h"
 #include "server/client/redis/pubsub/keyspace_events.h"
@@ -25,6 +26,7 @@ struct redis *redis_new(void)
     redis->subscriptions = subscriptions;
     keyspace_init(redis);
     list_init(&redis->leaving);
+    list_init(&redis->quiet);
     return redis;
 }
 
@@ -55,11 +57,15 @@ void redis_turn(struct clients *clients)
 {
     shrink(&clients->redis->memory);
     retries_turn(clients);
+    receipts_turn(clients);
 }
 
 uint64_t redis_deadline_ns(const struct clients *clients)
 {
-    return retries_deadline_ns(clients);
+    uint64_t deadline_ns = retries_deadline_ns(clients);
+
+    sooner(&deadline_ns, receipts_deadline_ns(clients));
+    return deadline_ns;
 }
 
 bool redis_is_busy(const struct clients *clients)
@@ -109,6 +115,7 @@ bool session_begin(struct client *client)
     }
     client->session->client = client;
     list_init(&client->session->subscriptions);
+    list_init(&client->session->receipts.awaited);
     client->session->version = RESP_2;
     client->session->memory = &client->clients->input_memory;
     client->session->began_ns = client->stalled_ns;
@@ -119,6 +126,7 @@ bool session_begin(struct client *client)
 void session_close(struct client *client)
 {
     session_unsubscribe_all(client);
+    receipts_on_close(client);
     list_remove(&client->session->retries.in_leaving);
 }
 

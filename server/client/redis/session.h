@@ -12,6 +12,7 @@
 #include "server/base/buffer.h"
 #include "server/base/list.h"
 #include "server/client/redis/lookup.h"
+#include "server/client/redis/receipts.h"
 #include "server/client/redis/resp.h"
 #include "server/client/redis/retries.h"
 
@@ -69,6 +70,7 @@ struct session {
     struct list_link in_subscribers;         /* while it has subscriptions */
     struct client *client;
     struct retries retries;
+    struct receipts receipts;
 
     const struct command_input *input;  /* the command that is handled now; NULL: none */
     const struct member_lines *members; /* while it is answered (sentinel.c) */

@@ -40,5 +40,6 @@ struct redis {
     struct subscriptions *subscriptions; /* pubsub/subscriptions.h */
     uint32_t events;                     /* notify-keyspace-events, a bit for each letter */
     struct list_link leaving;            /* sessions that are to be closed: retries.h */
+    struct list_link quiet;              /* all awaited receipts: receipts.h */
     const char *why_leaderless;          /* clients_set_leaderless() */
 };
