@@ -66,6 +66,7 @@ struct config {
     /* The data of all nodes: resolved relative to the file's folder, or to the working directory if
      * the file is a stream. */
     char path[CONFIG_PATH_MAX];
+    bool holds_pops;    /* "Pops": "at-least-once" */
     bool forwards_text; /* any node serves the text protocol; otherwise it names the leader */
     char password_file[CONFIG_PATH_MAX];    /* resolved like `path`; "": clients need no password */
     char cluster_key_file[CONFIG_PATH_MAX]; /* resolved too; "": links cannot be encrypted */

@@ -260,6 +260,14 @@ static int read_reads(const struct section *section, const struct key *key, cons
     return code;
 }
 
+static int read_pops(const struct section *section, const struct key *key, const cJSON *value)
+{
+    int choice = 0;
+    int code = read_choice(section, key, value, "at-most-once", "at-least-once", &choice);
+    *(bool *)field_of(section, key) = choice != 0;
+    return code;
+}
+
 static int read_tls(const struct section *section, const struct key *key, const cJSON *value)
 {
     static const char *const words[] = {
@@ -354,6 +362,7 @@ static const struct key top_keys[] = {
     { "ElectionMaxMs", read_number, OPTIONAL, FIELD(config, election_ms_max), 300, 2, 60000 },
     { "Flush", read_flush, OPTIONAL, FIELD(config, flush), 0, 0, 0 },
     { "Reads", read_reads, OPTIONAL, FIELD(config, reads), 0, 0, 0 },
+    { "Pops", read_pops, LIVE, FIELD(config, holds_pops), 0, 0, 0 },
     { "LogLevel", read_log_level, LIVE, FIELD(config, log_level), 0, 0, 0 },
     { "LogFormat", read_log_format, LIVE, FIELD(config, log_format), 0, 0, 0 },
     { "Forward", read_truth, LIVE, FIELD(config, forwards_text), 0, 0, 0 },

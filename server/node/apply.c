@@ -53,6 +53,7 @@ static void observe(struct node *node, const struct entry *entry)
         .on_event = wants_events ? on_event : NULL,
         .on_swap = on_swap,
         .on_users = on_users,
+        .on_return = node->clients != NULL ? node_on_return : NULL,
         .context = node,
         .changes_max = node->config->limits.changes_bytes,
         .entry = entry->index,

@@ -7,6 +7,7 @@
 #include "server/node/requests/backup.h"
 #include "server/node/requests/blocking/blocked_clients.h"
 #include "server/node/requests/blocking/blocked_keys.h"
+#include "server/node/requests/blocking/held_pops.h"
 #include "server/node/requests/blocking/leader_queue.h"
 #include "server/node/requests/blocking/xread.h"
 #include "server/node/requests/dispatch.h"

@@ -122,6 +122,7 @@ static int start_clients(struct node *node, struct error *error)
                                    .value_size = node_value_size,
                                    .add_subscriber_counts = node_count_subscribers,
                                    .on_unblock = node_on_unblock,
+                                   .on_receipt = node_on_receipt,
                                    .on_note = on_client_note,
                                    .steps = node->steps };
     int code = 0;

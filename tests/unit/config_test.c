@@ -77,6 +77,7 @@ START_TEST(a_short_file_gets_the_defaults)
     ck_assert_uint_eq(config.election_ms_max, 300);
     ck_assert_int_eq(config.flush, CONFIG_FLUSH_AIO);
     ck_assert_int_eq(config.reads, CONFIG_READS_MAJORITY);
+    ck_assert(!config.holds_pops);
     ck_assert_int_eq(config.log_level, LOGGER_INFO);
     ck_assert_uint_eq(config.limits.value_bytes, 33554432);
     ck_assert_uint_eq(config.limits.clients, 10000);
@@ -105,7 +106,7 @@ START_TEST(every_key_reaches_its_field)
         "'AdminListen':'*'},"
         "{'Id':2147483647,'Hostname':'fe80::1%eth0','ClientPort':65535,'LogPort':1}],"
         "'HeartbeatMs':100,'ElectionMinMs':1000,'ElectionMaxMs':2000,"
-        "'Flush':'Sync','Reads':'LEASE','LogLevel':'DEBUG',"
+        "'Flush':'Sync','Reads':'LEASE','Pops':'at-least-once','LogLevel':'DEBUG',"
         "'Limits':{'KeyBytes':300,'ValueBytes':1000,'Clients':1,'Pipeline':2,'OutputBytes':2000000,"
         "'ClientMemoryBytes':35184372088832,'RequestTimeoutMs':100,'UncommittedBytes':1048577,"
         "'BatchBytes':65536,'StoreBytes':1048576,'LogCacheBytes':65537,'PeerWindowBytes':65538,"
@@ -129,6 +130,7 @@ START_TEST(every_key_reaches_its_field)
     ck_assert_uint_eq(config.election_ms_max, 2000);
     ck_assert_int_eq(config.flush, CONFIG_FLUSH_SYNC);
     ck_assert_int_eq(config.reads, CONFIG_READS_LEASE);
+    ck_assert(config.holds_pops);
     ck_assert_int_eq(config.log_level, LOGGER_DEBUG);
     ck_assert_uint_eq(config.limits.key_bytes, 300);
     ck_assert_uint_eq(config.limits.value_bytes, 1000);

@@ -87,6 +87,8 @@ static const struct metric {
     { "clients_memory_bytes", "raftkv_clients_memory_bytes", "Buffers of client connections." },
     { "clients_waiting", "raftkv_clients_waiting", "Clients that wait for an element." },
     { "clients_encrypted", "raftkv_clients_encrypted", "Those of them that speak TLS." },
+    { "elements_held", "raftkv_elements_held", "Popped elements whose delivery is not confirmed." },
+    { "elements_returned", "raftkv_elements_returned_total", "Held elements that were put back." },
     { "certificate_days", "raftkv_certificate_days", "Until the certificate for clients ends." },
     { "requests", "raftkv_requests_total", "Requests received." },
     { "requests_waiting", "raftkv_requests_waiting", "Requests without an answer." },

@@ -282,7 +282,10 @@ static void put_clients(const struct node_fact_writer *to, const struct node *no
     put_number(to, "clients_accepted", stats.accepted);
     put_number(to, "clients_refused", stats.refused);
     put_number(to, "clients_memory_bytes", stats.memory_bytes);
-    put_number(to, "clients_waiting", node->blocking.count);
+    put_number(to, "clients_waiting", node->blocking.count - node->blocking.releases);
+    put_word(to, "pops", node_holds_pops(node) ? "at-least-once" : "at-most-once");
+    put_number(to, "elements_held", node_count_held(node));
+    put_number(to, "elements_returned", node->counters.elements_returned);
     put_number(to, "requests", stats.requests);
     put_number(to, "requests_waiting", node->pending.count);
     put_number(to, "requests_malformed", stats.malformed);

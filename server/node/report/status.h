@@ -17,6 +17,7 @@ struct node_counters {
     uint64_t elections, leader_changes;
     uint64_t broken_chains, stripped_appends, disk_handovers;
     uint64_t batches, commands, reads, read_rounds;
+    uint64_t elements_returned; /* of held pops */
     uint64_t snapshots_saved, snapshots_sent, snapshots_installed, snapshots_failed;
     /* backups that were saved without a leader: newer writes may be missing */
     uint64_t incomplete_backups;

@@ -191,7 +191,6 @@ void node_add_own(struct node *node, const struct kv_record *record, const struc
     const struct pending_request pending = { .is_write = true, .type = REQUEST_WAIT };
     size_t size = kv_record_size(record);
 
-    node_group_add_pop(node);
     count_record(state, size, cost);
     node_reserve_batch(state, size);
     state->size += encode_record(record, state->bytes + state->size, &node->steps);

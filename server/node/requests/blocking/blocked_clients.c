@@ -6,6 +6,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "kv/held.h"
 #include "server/base/deadline.h"
 #include "server/client/script_op.h"
 #include "server/node/state.h"
@@ -67,15 +68,33 @@ struct blocked_client *blocked_add(struct node *node, const struct kv_op *op)
     *blocked = (struct blocked_client){
         .number = ++blocking->last_number << BLOCKED_SLOT_BITS | slot,
         .began_ns = node->now_ns,
+        .releases = kv_op_has_flag(op, OP_RELEASES),
         .keys = keys_of(op),
         .size = size,
     };
     kv_op_encode(op, blocked->op);
     blocking->slots[slot] = blocked;
     blocking->count++;
+    blocking->releases += blocked->releases;
     blocking->bytes += bytes_of(size, blocked->keys);
     list_append(&blocking->unsent, &blocked->in_list);
     return blocked;
+}
+
+void blocked_add_first(struct node *node, const struct kv_op *op)
+{
+    struct list_link *first = node->blocking.unsent.next;
+
+    if (first != &node->blocking.unsent &&
+        !CONTAINER_OF(first, struct blocked_client, in_list)->is_registered &&
+        CONTAINER_OF(first, struct blocked_client, in_list)->sent > 0)
+        first = first->next;
+    const bool is_last = first == &node->blocking.unsent;
+    struct blocked_client *blocked = blocked_add(node, op);
+    if (is_last)
+        return;
+    list_remove(&blocked->in_list);
+    list_append(first, &blocked->in_list);
 }
 
 void blocked_drop(struct node *node, struct blocked_client *blocked)
@@ -85,6 +104,7 @@ void blocked_drop(struct node *node, struct blocked_client *blocked)
     node_drop_readers(node, blocked);
     blocking->slots[BLOCKED_SLOT(blocked->number)] = NULL;
     blocking->count--;
+    blocking->releases -= blocked->releases;
     blocking->bytes -= bytes_of(blocked->size, blocked->keys);
     heap_remove(&blocking->due, &blocked->due);
     list_remove(&blocked->in_list);
@@ -374,19 +394,35 @@ void blocked_log_lost_element(struct node *node, const char *why)
                  "why=\"%s\"", why);
 }
 
-/* A received snapshot may cover the pops of registered clients, so their outcomes become
- * unknown. */
+/* Registers an entry again, under a new number. The leader drops the old registration, which has the
+ * same slot. A pop that still comes for the old number finds no client, and is returned. */
+static void renumber(struct node_blocking *blocking, struct blocked_client *blocked)
+{
+    blocked->number = ++blocking->last_number << BLOCKED_SLOT_BITS | BLOCKED_SLOT(blocked->number);
+    if (blocked->client != NULL)
+        client_set_cookie(blocked->client, blocked->number);
+    blocked->is_registered = blocked->is_in_doubt = false;
+    blocked->sent = 0;
+    list_remove(&blocked->in_list);
+    list_append(&blocking->unsent, &blocked->in_list);
+}
+
+/* A received snapshot may cover the pops of registered clients, so their outcomes become unknown,
+ * unless those pops are held. The next turn finds these in the new store. */
 void node_blocking_on_snapshot(struct node *node)
 {
-    const struct node_blocking *blocking = &node->blocking;
+    struct node_blocking *blocking = &node->blocking;
     uint32_t clients = 0;
 
+    blocking->has_snapshot = true;
     node_all_keys_changed(node);
     for (uint32_t i = 0; i < blocking->capacity; i++) {
         struct blocked_client *blocked = blocking->slots[i];
         if (blocked == NULL || !may_be_served(blocked))
             continue;
-        if (blocked->client != NULL) {
+        if (blocked->releases || (blocked->holds && blocked->client != NULL)) {
+            renumber(blocking, blocked);
+        } else if (blocked->client != NULL) {
             give_up(node, blocked, "this node was behind, and got a snapshot instead of the log");
             clients++;
         } else if (blocked->end != BLOCKED_LEFT) {
@@ -448,8 +484,10 @@ static void unregister_all(struct node *node)
 
 void node_blocking_lost(struct node *node, uint32_t peer)
 {
-    if (node->blocking.leader == peer && node->blocking.state != BLOCKING_CLOSED)
-        unregister_all(node);
+    if (node->blocking.leader != peer || node->blocking.state == BLOCKING_CLOSED)
+        return;
+    node->blocking.failover_ns = node->now_ns + HELD_FAILOVER_MS * NODE_NS_PER_MS;
+    unregister_all(node);
 }
 
 static bool has_leader(const struct node *node)
@@ -477,12 +515,29 @@ static void sync_with_leader(struct node *node)
         blocking->state = BLOCKING_OPEN;
 }
 
+/* Decides whether the client's pop is to be held. That waits until the client registers, since a node
+ * that has just started learns the feature level from the log. */
+static void choose_holding(const struct node *node, struct blocked_client *blocked)
+{
+    struct kv_op op;
+
+    kv_op_read(blocked->op, blocked->size, &op);
+    if (kv_op_def(op.opcode)->blocks.put_back == NULL)
+        return;
+    op.options &= (uint16_t)~KV_HOLD;
+    op.options |= node_holds_pops(node) && !blocked->noreply ? KV_HOLD : 0;
+    kv_op_encode(&op, blocked->op);
+}
+
 /* Sends a blocked client's op to the leader, in as many parts as the link has space for. Returns
  * whether the whole op is sent. */
 static bool send_op(struct node *node, struct blocked_client *blocked)
 {
     const struct node_blocking *blocking = &node->blocking;
+    struct kv_op op;
 
+    if (blocked->sent == 0)
+        choose_holding(node, blocked);
     while (blocked->sent < blocked->size) {
         size_t room = node_channel_room(node, blocking->leader);
         uint32_t left = blocked->size - blocked->sent;
@@ -502,6 +557,8 @@ static bool send_op(struct node *node, struct blocked_client *blocked)
         blocked->sent += size;
         node_send_block(node, blocking->leader, &message);
     }
+    kv_op_read(blocked->op, blocked->size, &op);
+    blocked->holds = kv_op_holds(&op);
     blocked->is_registered = true;
     blocked->is_in_doubt = false;
     return true;
@@ -545,6 +602,9 @@ void node_blocking_turn(struct node *node)
 {
     struct node_blocking *blocking = &node->blocking;
 
+    if (blocking->has_snapshot)
+        held_return_own(node);
+    blocking->has_snapshot = false;
     if (blocking->count == 0)
         return;
     end_due(node);

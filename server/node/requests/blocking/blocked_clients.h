@@ -36,7 +36,12 @@
  * The outcome is unknown, and the client gets an error that says so, in three cases: a snapshot
  * may cover its pop; the leader does not confirm its cancellation within NODE_DOUBT_MS; or it
  * was registered, and there has been no leader for that long. An element that still arrives
- * afterwards is put back too. */
+ * afterwards is put back too.
+ *
+ * All of that relies on the origin: if it dies, or never sees the pop, the element is lost. With
+ * "Pops": "at-least-once", the store itself holds the element until the origin has confirmed its
+ * delivery (held_pops.h). To put it back is then to release it. And a snapshot leaves no outcome
+ * unknown: the origin returns whatever was popped, and the client stays blocked under a new number. */
 #pragma once
 
 #include <stdbool.h>
@@ -76,7 +81,8 @@ enum blocked_end {
     BLOCKED_LEFT, /* the client has disconnected */
 };
 
-/* A blocked client at its origin, or a push that puts elements back. Private to blocking/. */
+/* A blocked client at its origin, or an op that puts elements back or releases a held pop.
+ * Private to blocking/. */
 struct blocked_client {
     /* when the client times out, or its cancellation has been in doubt for too long */
     struct heap_item due;
@@ -87,6 +93,8 @@ struct blocked_client {
     enum blocked_end end;
     bool is_registered; /* the current leader has the whole op */
     bool is_in_doubt;   /* a former leader may have logged a pop for this client */
+    bool holds;         /* the op, as last registered, holds what it pops (held_pops.h) */
+    bool releases;      /* the op releases a held pop */
     bool noreply;
     uint32_t keys;
     uint32_t size, sent; /* the size of `op`, and how much of it was sent to the leader */
@@ -102,6 +110,8 @@ enum node_blocking_state {
 struct node_blocking {
     struct blocked_client **slots;
     uint32_t count, capacity, last_slot;
+    uint32_t releases; /* how many of the entries release held pops */
+    bool has_snapshot; /* a snapshot has replaced the store since the last turn */
     uint64_t last_number;
     uint64_t origin; /* identifies this process in the log; 0: no client has blocked yet */
     uint64_t bytes;  /* memory charged against BLOCKING_BYTES_MAX */
@@ -117,11 +127,12 @@ struct node_blocking {
     enum node_blocking_state state;
     uint32_t leader;
     uint64_t term;
-    uint64_t needed; /* the last log index that the leader has reported; 0: not known yet */
+    uint64_t needed;      /* the last log index that the leader has reported; 0: not known yet */
+    uint64_t failover_ns; /* the end of HELD_FAILOVER_MS (held_pops.h) */
 
     /* the reply of the pop being applied, if its client has disconnected */
     struct buffer reply;
-    int64_t expires_unix_ms; /* the expiry of that pop's key before the pop; -1: none */
+    int64_t expires_unix_ms; /* the expiry of that pop's key before the pop; 0: none */
 };
 
 /* the error for a client whose registration the leader has returned */
@@ -159,10 +170,13 @@ uint64_t node_blocking_deadline_ns(const struct node *node);
 void node_unblock_all(struct node *node);
 void node_fail_blocked(struct node *node);
 
-/* -- For deliver.c ----------------------------------------------------------------------------- */
+/* -- For blocking/ ----------------------------------------------------------------------------- */
 
 /* Adds an entry without a client, which will be registered with the leader. The op is copied. */
 struct blocked_client *blocked_add(struct node *node, const struct kv_op *op);
+/* The same for an op that returns elements. Those popped last must return first, so the op goes before
+ * all ops that this node has not begun to send to the leader. */
+void blocked_add_first(struct node *node, const struct kv_op *op);
 /* Returns the blocked client of this number, or NULL. */
 struct blocked_client *blocked_find(const struct node_blocking *blocking, uint64_t number);
 /* Completes the client's request with one `element`, or with `reply`. If both are NULL, the client's listener already has the reply. */

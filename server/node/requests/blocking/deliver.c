@@ -1,13 +1,14 @@
 /* Applies the pop that the leader has logged for a blocked client, and delivers the reply. If the client
- * has disconnected, the popped elements are put back. */
+ * has disconnected, the popped elements are put back. A held pop (held_pops.h) stays in the store until
+ * it is known whether the client has got the reply. */
 #include <stdlib.h>
 
+#include "kv/held.h"
 #include "server/base/endian.h"
 #include "server/client/forward_codec.h"
 #include "server/node/state.h"
 #include "server/script/answer.h"
 
-#define NO_KEY (-2) /* the reply of KV_OP_TTL for a missing key */
 /* An op that puts elements back takes no further element once it has this size. */
 #define PUT_BACK_BYTES 32768u
 _Static_assert(PUT_BACK_BYTES / 4 < KV_OP_ARGUMENTS_MAX, "also of empty elements");
@@ -46,24 +47,6 @@ static void read_taken(const struct buffer *reply, bool is_sorted, struct taken 
     }
 }
 
-/* Queues an op that puts elements back. The elements popped last must return first, so the op
- * goes before all ops that this node has not begun to send to the leader. */
-static void add_first(struct node *node, const struct kv_op *op)
-{
-    struct list_link *first = node->blocking.unsent.next;
-
-    if (first != &node->blocking.unsent &&
-        !CONTAINER_OF(first, struct blocked_client, in_list)->is_registered &&
-        CONTAINER_OF(first, struct blocked_client, in_list)->sent > 0)
-        first = first->next;
-    const bool is_last = first == &node->blocking.unsent;
-    struct blocked_client *blocked = blocked_add(node, op);
-    if (is_last)
-        return;
-    list_remove(&blocked->in_list);
-    list_append(first, &blocked->in_list);
-}
-
 static void add_argument(struct buffer *arguments, const struct kv_argument *argument)
 {
     buffer_must_reserve(arguments, kv_argument_size(argument->size));
@@ -76,24 +59,17 @@ static void add_argument(struct buffer *arguments, const struct kv_argument *arg
 static void put_part_back(struct node *node, const struct kv_op *popped, const struct taken *taken,
                           uint32_t begin, uint32_t end)
 {
-    const struct op_blocks *blocks = &kv_op_def(popped->opcode)->blocks;
-    const bool is_sorted = blocks->on == OP_ON_ZSET;
-    const int64_t expires_unix_ms = node->blocking.expires_unix_ms;
+    const bool is_sorted = kv_op_def(popped->opcode)->blocks.on == OP_ON_ZSET;
     struct buffer arguments = { 0 };
 
     add_argument(&arguments, &taken->arguments[0]);
     for (uint32_t i = 0; i < end - begin; i++)
         add_argument(&arguments, &taken->arguments[is_sorted ? begin + i : end - 1 - i]);
-    struct kv_op op = blocks->put_back(popped);
-    if (expires_unix_ms > 0) {
-        op.options |= KV_AT_UNIX;
-        op.numbers[0] = expires_unix_ms;
-    }
-    op.value_max = KV_VALUE_SIZE_MAX;
+    struct kv_op op = kv_put_back_of(popped, node->blocking.expires_unix_ms);
     op.count = 1 + end - begin;
     op.arguments = buffer_front(&arguments);
     op.arguments_size = arguments.size;
-    add_first(node, &op);
+    blocked_add_first(node, &op);
     buffer_release(&arguments);
 }
 
@@ -125,12 +101,19 @@ static void deliver(struct node *node, const struct kv_record *record, const str
 {
     const bool is_error = first->type == KV_REPLY_ERROR;
     struct blocked_client *blocked = blocked_find(&node->blocking, record->sequence);
+    const struct kv_op op = kv_record_op(record);
+    const bool is_held = kv_op_holds(&op) && !is_error;
+    const struct client_receipt receipt = { record->sequence, op.database };
 
     if (blocked != NULL && blocked->client != NULL) {
+        if (is_held)
+            client_await_receipt(blocked->client, receipt, node->now_ns);
         blocked_reply(blocked, is_error ? first : NULL, NULL);
     } else if (blocked != NULL && blocked->end != BLOCKED_LEFT) {
         if (is_error)
             blocked_log_lost_element(node, "its key has a value of another type by now");
+    } else if (is_held) {
+        node_on_receipt(node, receipt, RECEIPT_LOST);
     } else if (!is_error) {
         put_back(node, record);
     }
@@ -143,32 +126,23 @@ static void keep_element(void *context, const struct kv_reply *element)
     answer_put(context, element);
 }
 
+/* Returns the listener for a record that has no client: it keeps the reply of a pop, unless the store
+ * holds that pop. Call it before the record is applied. */
+static struct kv_listener keep_for_put_back(struct node *node, const struct kv_record *record)
+{
+    const struct kv_op op = kv_record_op(record);
+
+    if (kv_op_def(op.opcode)->blocks.put_back == NULL || kv_op_holds(&op))
+        return (struct kv_listener){ 0 };
+    node->blocking.expires_unix_ms = kv_pop_expires_unix_ms(node->kv, &op);
+    return (struct kv_listener){ .on_reply = keep_element, .context = &node->blocking.reply };
+}
+
 static void keep_number(void *context, const struct kv_reply *reply)
 {
     int64_t *number = context;
 
     *number = reply->type == KV_REPLY_NUMBER ? reply->number : 0;
-}
-
-/* Returns the expiry of the key that a pop will take from: the first of its keys that exists. */
-static int64_t expiry_of(const struct node *node, const struct kv_record *record)
-{
-    const struct kv_op taking = kv_record_op(record);
-    int64_t expires_unix_ms = NO_KEY;
-    const struct kv_listener listener = { .on_reply = keep_number, .context = &expires_unix_ms };
-    struct kv_argument key;
-    size_t offset = 0;
-
-    if (kv_op_def(taking.opcode)->blocks.put_back == NULL)
-        return NO_KEY;
-    while (expires_unix_ms == NO_KEY && kv_op_next(&taking, &offset, &key)) {
-        struct kv_op expiry = { .opcode = KV_OP_TTL,
-                                .options = KV_AT_UNIX,
-                                .database = taking.database };
-        kv_op_add(&expiry, key.bytes, key.size);
-        kv_ask(node->kv, &expiry, 0, &listener);
-    }
-    return expires_unix_ms;
 }
 
 /* Whether a pop's WRONGTYPE error leaves its client blocked. A client stays blocked if its key
@@ -234,12 +208,10 @@ bool node_apply_pop(struct node *node, const struct kv_record *record)
     const struct blocked_client *blocked =
         is_ours ? blocked_find(blocking, record->sequence) : NULL;
     struct filter filter = { .has_begun = false };
-    if (is_ours && (blocked == NULL || blocked->client == NULL)) {
-        blocking->expires_unix_ms = expiry_of(node, record);
-        filter.to = (struct kv_listener){ .on_reply = keep_element, .context = &blocking->reply };
-    } else if (is_ours && !blocked->noreply) {
+    if (is_ours && (blocked == NULL || blocked->client == NULL))
+        filter.to = keep_for_put_back(node, record);
+    else if (is_ours && !blocked->noreply)
         filter.to = client_listener(blocked->client);
-    }
     kv_apply(node->kv, record, &(struct kv_listener){ .on_reply = pass_on, .context = &filter });
     const struct kv_reply *first = &filter.first;
     const bool is_nothing =

@@ -5,8 +5,10 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "kv/held.h"
 #include "kv/types/stream_group.h"
 #include "raft/disks.h"
+#include "server/base/deadline.h"
 #include "server/node/requests/blocking/registration.h"
 #include "server/node/state.h"
 
@@ -146,14 +148,28 @@ static struct registration *find(const struct origin *origin, uint64_t number)
                : NULL;
 }
 
-struct registration *node_leader_queue_find(const struct node *node, const struct kv_record *record)
+static const struct origin *find_origin(const struct node *node, uint64_t identity)
 {
     const struct origin *origins = node->leader_queue.origins;
 
     for (int i = 0; i < ORIGINS_MAX && origins[i].identity != 0; i++)
-        if (origins[i].identity == record->client)
-            return find(&origins[i], record->sequence);
+        if (origins[i].identity == identity)
+            return &origins[i];
     return NULL;
+}
+
+struct registration *node_leader_queue_find(const struct node *node, const struct kv_record *record)
+{
+    const struct origin *origin = find_origin(node, record->client);
+
+    return origin != NULL ? find(origin, record->sequence) : NULL;
+}
+
+bool leader_can_deliver(const struct node *node, uint64_t identity)
+{
+    const struct origin *origin = find_origin(node, identity);
+
+    return origin != NULL && origin->state == ORIGIN_CAN_DELIVER;
 }
 
 /* How many keys the op may pop from. An op that puts elements back has none. */
@@ -210,6 +226,22 @@ static uint64_t rank_of(struct node *node, struct origin *origin, const struct p
     return rank;
 }
 
+/* Appends a registration to those that the next turn handles. */
+static void line_up(struct node *node, struct registration *registration)
+{
+    struct node_leader_queue *queue = &node->leader_queue;
+
+    if (registration->key_count > 0) {
+        list_append(&queue->fresh, &registration->in_list);
+        return;
+    }
+    if (list_is_empty(&queue->returning))
+        queue->returning_ns = node->now_ns + HELD_CONFIRM_MS * NODE_NS_PER_MS;
+    if (!registration->confirms)
+        queue->returning_ns = 0;
+    list_append(&queue->returning, &registration->in_list);
+}
+
 static void add(struct node *node, struct origin *origin, const struct peer_block *message,
                 const struct kv_op *op)
 {
@@ -225,6 +257,7 @@ static void add(struct node *node, struct origin *origin, const struct peer_bloc
                                            .number = message->number,
                                            .after = node->raft.commit_index,
                                            .moves = kv_op_moves_element(op),
+                                           .confirms = kv_op_confirms(op),
                                            .key_count = count,
                                            .size = size,
                                            .op = (uint8_t *)(registration->keys + count) };
@@ -241,8 +274,7 @@ static void add(struct node *node, struct origin *origin, const struct peer_bloc
     if (*slot != NULL) /* the origin has dropped the client that had this slot */
         free_registration(node, *slot);
     *slot = registration;
-    list_append(count > 0 ? &node->leader_queue.fresh : &node->leader_queue.returning,
-                &registration->in_list);
+    line_up(node, registration);
 }
 
 /* -- Messages ---------------------------------------------------------------------------------- */
@@ -501,10 +533,15 @@ void node_leader_queue_turn(struct node *node)
 uint64_t node_leader_queue_deadline_ns(const struct node *node)
 {
     const struct node_leader_queue *queue = &node->leader_queue;
+    uint64_t deadline_ns = 0;
 
-    return !list_is_empty(&queue->ended) && queue->ticket_seen != node->pending.ticket_confirmed
-               ? NODE_AT_ONCE
-               : 0;
+    if (!list_is_empty(&queue->ended) && queue->ticket_seen != node->pending.ticket_confirmed)
+        return NODE_AT_ONCE;
+    if (!list_is_empty(&queue->returning) && queue->returning_ns > node->now_ns)
+        deadline_ns = queue->returning_ns;
+    if (queue->orphans_ns != 0 && node->kv != NULL && kv_has_held(node->kv))
+        sooner(&deadline_ns, queue->orphans_ns);
+    return deadline_ns;
 }
 
 void node_leader_queue_dropped(struct node *node)
@@ -518,8 +555,7 @@ void node_leader_queue_dropped(struct node *node)
                 registration->batch != node->pending.batch_last)
                 continue;
             registration->has_pop = false;
-            list_append(registration->key_count > 0 ? &queue->fresh : &queue->returning,
-                        &registration->in_list);
+            line_up(node, registration);
         }
     }
     node_all_keys_changed(node); /* some keys were to be checked after the dropped pops */
@@ -530,7 +566,8 @@ void node_leader_queue_applied(struct node *node, struct registration *registrat
     struct node_leader_queue *queue = &node->leader_queue;
 
     if (has_taken) {
-        queue->has_served |= registration->origin->node != node->self->id;
+        queue->has_served |=
+            registration->origin->node != node->self->id && !registration->confirms;
         /* The store reports no changed key if the pop has failed, or was an XREADGROUP. */
         recheck_keys(node, registration);
         free_registration(node, registration);

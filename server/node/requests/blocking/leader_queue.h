@@ -27,6 +27,9 @@
  * If the store or the disks have no space for a client's pop, that client is refused, and the
  * next client has its turn.
  *
+ * The leader also logs the releases of held pops, and returns those of origins that it skips or does
+ * not know (held_pops.h).
+ *
  * The queues belong to one term. A leader that steps down forgets them, and the origins register
  * with the next leader. */
 #pragma once
@@ -86,8 +89,11 @@ struct node_leader_queue {
     struct list_link changed;                   /* keys that may have elements */
     /* new registrations whose keys have not been checked yet */
     struct list_link fresh;
-    /* ops that put elements back, in the order in which they must be logged */
+    /* ops that put elements back or release held pops, in the order in which they must be logged */
     struct list_link returning;
+    uint64_t returning_ns; /* until then, `returning` only joins a batch that has other records */
+    /* when to look for orphans next (held_pops.h); and the last batch that returns some */
+    uint64_t orphans_ns, orphans_batch;
     struct list_link ended; /* ended registrations whose origins are still to be notified */
     uint64_t ticket_seen;   /* the newest confirmed read round for which `ended` was checked */
     uint64_t last_rank;

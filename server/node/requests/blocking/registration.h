@@ -1,5 +1,5 @@
-/* A blocked client as the leader sees it. Private to leader_queue.c, which keeps the registrations, and
- * wake.c, which logs their pops. */
+/* A blocked client as the leader sees it. Private to leader_queue.c, which keeps the registrations,
+ * wake.c, which logs their pops, and held_pops.c. */
 #pragma once
 
 #include "server/node/requests/blocking/leader_queue.h"
@@ -22,6 +22,7 @@ struct registration {
     /* with `is_over`: the read round that must be confirmed before the origin is notified */
     uint64_t ticket;
     bool moves;           /* the op is a BLMOVE */
+    bool confirms;        /* the op confirms a delivery, which can wait (held_pops.h) */
     bool is_queued;       /* the keys were checked, and the client waits for an element */
     bool has_pop;         /* a pop was logged for the client, and is not applied yet */
     bool is_over;         /* the origin has cancelled the registration, and awaits confirmation */
@@ -49,5 +50,10 @@ void leader_requeue(struct registration *registration);
 void leader_keep_blocked(struct node *node, struct registration *registration);
 void leader_give_back(struct node *node, struct registration *registration);
 bool leader_has_elements(const struct node *node, const struct registration *registration);
+/* Whether the process `identity` is registered as an origin, and can deliver elements. */
+bool leader_can_deliver(const struct node *node, uint64_t identity);
+/* Adds a record to the turn's batch. Returns false if it cannot: then `no_space` says what is full,
+ * which may last for any time; NULL: try again in a later turn. */
+bool leader_log_record(struct node *node, const struct kv_record *record, const char **no_space);
 /* Logs as many of the pops that are due as the turn's batch can take. */
 void leader_wake_turn(struct node *node);

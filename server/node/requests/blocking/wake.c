@@ -1,12 +1,11 @@
 /* The leader wakes blocked clients: it logs a pop for those that have been blocked longest on a key with
  * elements (leader_queue.h). */
+#include "kv/held.h"
 #include "server/client/script_op.h"
 #include "server/node/requests/blocking/registration.h"
 #include "server/node/state.h"
 
-/* Adds a record to the turn's batch. Returns false if it cannot: then `no_space` says what is full,
- * which may last for any time; NULL: try again in a later turn. */
-static bool log_record(struct node *node, const struct kv_record *record, const char **no_space)
+bool leader_log_record(struct node *node, const struct kv_record *record, const char **no_space)
 {
     const struct kv_in_flight in_flight = node_in_flight(node);
     const struct kv_cost no_cost = { 0 };
@@ -21,13 +20,17 @@ static bool log_record(struct node *node, const struct kv_record *record, const 
         node_large_is_next(node) || !node_fits_batch(node, record, &cost))
         return false;
     /* Elements that are put back were in the store before, so they may exceed StoreBytes. */
-    const bool puts_back = def->wakes.on != OP_NOT_BLOCKED && def->blocks.on == OP_NOT_BLOCKED;
+    const bool puts_back = def->blocks.on == OP_NOT_BLOCKED;
     const char *full = node_why_full(node, record, puts_back ? &no_cost : &cost, &error);
-    if (full == NULL)
-        node_add_own(node, record, &cost);
-    else if (error == REPLY_NO_SPACE)
-        *no_space = full;
-    return full == NULL;
+    if (full != NULL) {
+        *no_space = error == REPLY_NO_SPACE ? full : NULL;
+        return false;
+    }
+    /* A release has no client, so it must not make a batch wait for company. */
+    if (!kv_op_has_flag(record->op, OP_RELEASES) || node->pending.commands == 0)
+        node_group_add_pop(node);
+    node_add_own(node, record, &cost);
+    return true;
 }
 
 /* Narrows an XREADGROUP to the one stream `key`. */
@@ -77,13 +80,14 @@ static bool wake(struct node *node, struct registration *registration,
     struct kv_op op = pop_for(registration, key);
     const char *no_space;
 
-    node_ask_for_less(node, &op);
+    if (registration->key_count > 0)
+        node_ask_for_less(node, &op);
     struct kv_record record = kv_record_of(&op);
     record.has_identity = true;
     record.client = registration->origin->identity;
     record.sequence =
         registration->number | (fails_on_wrong_type ? BLOCKED_FAILS_ON_WRONG_TYPE : 0);
-    const bool is_logged = log_record(node, &record, &no_space);
+    const bool is_logged = leader_log_record(node, &record, &no_space);
     if (!is_logged && (no_space == NULL || registration->key_count == 0))
         return false;
     registration->has_pop = is_logged;
@@ -303,6 +307,19 @@ static void put_back(struct node *node)
             wake(node, CONTAINER_OF(returning->next, struct registration, in_list), NULL, true);
 }
 
+/* Looks for orphans once in an election timeout. A new leader lets the first one pass, so that the
+ * origins can register. */
+static void watch_orphans(struct node *node, bool may_log)
+{
+    struct node_leader_queue *queue = &node->leader_queue;
+
+    if (node->raft.role != RAFT_LEADER || node->now_ns < queue->orphans_ns)
+        return;
+    if (may_log && queue->orphans_ns != 0 && queue->orphans_batch < node->pending.batch_first)
+        held_return_orphans(node);
+    queue->orphans_ns = node->now_ns + node->raft.election_ms_max * NODE_NS_PER_MS;
+}
+
 /* A new leader wakes no client before the first entry of its term is applied, since its store
  * may lack acknowledged writes until then. */
 void leader_wake_turn(struct node *node)
@@ -315,11 +332,14 @@ void leader_wake_turn(struct node *node)
         check_during_script(node);
         return;
     }
-    if (has_room)
+    if (has_room && (node->now_ns >= queue->returning_ns || node->phase != NODE_RUNNING))
         put_back(node);
+    watch_orphans(node, has_room && node->kv != NULL);
     while (has_room && !list_is_empty(&queue->changed))
         has_room =
             check_key(node, CONTAINER_OF(queue->changed.next, struct blocked_key, in_changed));
     while (has_room && (next = next_fresh(node)) != NULL)
         has_room = first_check(node, next);
+    if (has_room && node->pending.commands > 0)
+        put_back(node); /* confirmations share the flush of other writes */
 }
