@@ -9,6 +9,8 @@
  * simulated machines, where nothing comes late and all flushes take equally long. All has been done once before, so
  * that buffers have their size and the keys are there. Segments of the log are small, so that some begin.
  *
+ * Before it compares, it also checks that "Pops": "at-least-once" adds no flush and no wait to a blocking pop.
+ *
  * What is counted is what crosses os.h, by --wrap. A function that is not in the table counts as "others". Clocks are
  * not counted: Linux reads them without a system call. */
 #include <inttypes.h>
@@ -388,6 +390,67 @@ static void ask_all(struct cluster *cluster, int pipelines, int depth)
             ask(cluster, &kinds[i], number * depth, depth);
 }
 
+/* -- Held pops ----------------------------------------------------------------------------------- */
+
+#define JOBS 256
+
+static void say(struct net_end *end, const char *text)
+{
+    (void)net_sendv(end, &(struct iovec){ (void *)text, strlen(text) }, 1);
+}
+
+struct job_costs {
+    uint64_t flushes, ns; /* of all nodes; from the first push to the last reply */
+};
+
+/* A worker takes jobs: every other one is there already, and it blocks for the rest. */
+static struct job_costs measure_jobs(bool holds_pops, bool is_at_leader)
+{
+    static const char push[] = "*3\r\n$5\r\nLPUSH\r\n$1\r\nq\r\n$3\r\njob\r\n";
+    static const char pop[] = "*3\r\n$5\r\nBRPOP\r\n$1\r\nq\r\n$1\r\n0\r\n";
+    static struct cluster cluster;
+    struct job_costs costs = { 0 };
+
+    start(&cluster);
+    cluster.config.holds_pops = holds_pops;
+    const int leader = find_leader(&cluster);
+    run_for(&cluster, 1000 * MS);
+    struct net_end *producer = connect_to(&cluster, leader);
+    struct net_end *worker = connect_to(&cluster, is_at_leader ? leader : (leader + 1) % NODES);
+    for (int slot = 0; slot < NODES; slot++)
+        costs.flushes -= counters[slot].costs[COST_FLUSH];
+    costs.ns -= timeline_now_ns(cluster.timeline);
+    for (int job = 0; job < JOBS; job++) {
+        if (job % 2 == 0)
+            say(worker, pop);
+        run_for(&cluster, MS / 2);
+        say(producer, push);
+        await_lines(&cluster, producer, 1);
+        if (job % 2 != 0)
+            say(worker, pop);
+        await_lines(&cluster, worker, 5);
+    }
+    costs.ns += timeline_now_ns(cluster.timeline);
+    run_for(&cluster, MS);
+    for (int slot = 0; slot < NODES; slot++)
+        costs.flushes += counters[slot].costs[COST_FLUSH];
+    end(&cluster);
+    return costs;
+}
+
+static bool holding_is_free(bool is_at_leader)
+{
+    const struct job_costs plain = measure_jobs(false, is_at_leader);
+    const struct job_costs held = measure_jobs(true, is_at_leader);
+    const bool is_over = held.flushes > plain.flushes || 100 * held.ns > 101 * plain.ns;
+
+    printf("%-5s %d jobs at %s: %" PRIu64 " flushes in %" PRIu64 " us; at least once: %" PRIu64
+           " in %" PRIu64 " us\n",
+           is_over ? "OVER" : "", JOBS, is_at_leader ? "the leader" : "a follower", plain.flushes,
+           plain.ns / 1000, held.flushes, held.ns / 1000);
+    return !is_over;
+}
+
 /* -- The table ----------------------------------------------------------------------------------- */
 
 static void measure(struct table *table, int pipelines)
@@ -504,6 +567,8 @@ int main(int argc, char **argv)
         write_table(argv[1], &now);
         return EXIT_SUCCESS;
     }
+    if (!holding_is_free(true) || !holding_is_free(false))
+        return EXIT_FAILURE;
     read_table(argv[1], &budgets);
     if (compare(&budgets, &now))
         return EXIT_SUCCESS;

@@ -32,7 +32,8 @@ enum purpose {
     PURPOSE_SETTINGS,
     PURPOSE_TLS,
     PURPOSE_FEATURES,
-    PURPOSE_IDLERS
+    PURPOSE_IDLERS,
+    PURPOSE_POPS
 };
 
 const struct fault_kind fault_kinds[FAULT_COUNT] = {
@@ -163,6 +164,8 @@ void plan_draw_settings(const struct plan *plan, struct random *random, struct c
     if (one_in(random, 4))
         config->reads = CONFIG_READS_MAJORITY;
     config->forwards_text = one_in(random, 2);
+    if (config->holds_pops && one_in(random, 4))
+        config->holds_pops = false;
     limits->batch_bytes = some_of(random, limits->batch_bytes);
     limits->peer_window_bytes = some_of(random, limits->peer_window_bytes);
     limits->pipeline = some_of(random, limits->pipeline);
@@ -392,12 +395,13 @@ static void draw_resp_clients(struct plan *plan, struct random *random)
     plan->config.limits.clients += (uint32_t)workload->pipelines;
 }
 
-/* Clients of each kind have databases of their own, and so have users. */
+/* Clients of each kind have databases of their own, and so have users and held pops. */
 static void fit_store(struct plan *plan)
 {
     const struct workload *workload = &plan->workload;
     const int databases = 2 + 2 * (workload->transactors > 0) + (workload->workers > 0) +
-                          2 * workload_has(workload, FEATURE_COLLECTIONS) + workload->has_users;
+                          2 * workload_has(workload, FEATURE_COLLECTIONS) + workload->has_users +
+                          plan->config.holds_pops;
 
     if (workload_has(workload, FEATURE_FULL_STORE))
         plan->config.limits.store_bytes =
@@ -566,6 +570,7 @@ void plan_draw(struct plan *plan, uint64_t seed, const struct plan_limits *limit
     struct random tls = random_stream(seed, PURPOSE_TLS);
     struct random features = random_stream(seed, PURPOSE_FEATURES);
     struct random idlers = random_stream(seed, PURPOSE_IDLERS);
+    struct random pops = random_stream(seed, PURPOSE_POPS);
 
     *plan = (struct plan){ .seed = seed };
     struct config *config = &plan->config;
@@ -582,6 +587,7 @@ void plan_draw(struct plan *plan, uint64_t seed, const struct plan_limits *limit
     draw_workload(plan, draw_features(&features), &workload);
     draw_machines(plan, &machines);
     draw_reads(plan, &reads);
+    config->holds_pops = plan->workload.workers > 0 && one_in(&pops, 2);
     draw_ways(plan, &ways);
     fit_windows(plan);
     fit_output(plan);

@@ -110,6 +110,12 @@ static bool clients_idle(struct world *world, uint32_t core)
            pipelines_idle(world->pipelines);
 }
 
+static bool nothing_is_held(struct world *world, uint32_t core)
+{
+    (void)core;
+    return !oracle_holds_elements(world->oracle);
+}
+
 static bool listeners_are_told(struct world *world, uint32_t core)
 {
     return listeners_know_all(world->listeners, serving(world, core));
@@ -554,6 +560,8 @@ void world_end(struct world *world)
             "a change of the members does not end", core);
     require(world, run_until_holds(world, addresses_are_known, core, CHANGE_NS_MAX), "L11",
             "the members do not say where all nodes are", core);
+    require(world, run_until_holds(world, nothing_is_held, core, CONVERGE_NS_MAX), "L16",
+            "an element stays held", core);
     require(world, run_until_holds(world, core_converged, core, CONVERGE_NS_MAX), "L3",
             "the core does not converge", core);
     require(world, run_until_holds(world, listeners_are_told, core, S_NS), "L15",

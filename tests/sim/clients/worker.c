@@ -56,6 +56,7 @@ struct worker {
     uint32_t login;         /* the rights that it needs for that; 0: it is the default user */
     struct oracle_right right;
     bool has_left; /* it asks no more, and hears what still comes */
+    uint64_t got;  /* an element of the last reply on this connection; 0: none */
     uint32_t sent; /* how many requests there were */
     uint64_t sent_ns;
 };
@@ -203,7 +204,10 @@ static void take_elements(struct worker *worker, const char *bytes, size_t size)
         uint64_t element = strtoull(at + 2, NULL, 10);
         trace_line(options->trace, -1, "worker %d gets element %" PRIu64, worker->number, element);
         uint64_t moment = take_element(worker, element);
-        if (worker->login != 0 && (worker->waits || worker->takes == SEES))
+        worker->got = worker->takes == TAKES ? element : 0;
+        /* Of an element that has returned, `moment` may be that of another client's pop. */
+        if (worker->login != 0 && (worker->waits || worker->takes == SEES) &&
+            !oracle_element_has_returned(options->oracle, element))
             oracle_right_used(options->oracle, &worker->right, moment,
                               worker->takes == SEES ? oracle_users_now(options->oracle) : moment);
         at += 2;
@@ -255,6 +259,9 @@ static void on_value(void *owner, const char *bytes, size_t size)
                    worker->talker.node, (int)size - 2, bytes);
     if (worker->answers_left == 0)
         return; /* why the node ends the connection */
+    if (worker->got != 0 && !is_error)
+        oracle_element_kept(oracle, worker->got);
+    worker->got = 0;
     if (is_denied(bytes))
         oracle_right_denied(oracle, &worker->right);
     if (worker->answers_left > 1 && !is_error) {
@@ -310,6 +317,7 @@ static void connect_to(struct worker *worker, int node, bool is_user)
     char login[USERS_TEXT_MAX] = "", text[TALKER_OUT_SIZE];
 
     talker_connect(&worker->talker, node);
+    worker->got = 0;
     worker->login =
         is_user ? users_log_in(user, oracle_user_password(options->oracle, user), login) : 0;
     worker->right.user = user;

@@ -55,6 +55,7 @@ struct stream { /* from the end of the same side to the other one */
     uint8_t *bytes;
     size_t capacity, start, size; /* a ring; the capacity is a power of two */
     size_t arrived;               /* at the front */
+    size_t unacknowledged;        /* written, and never taken by an open socket */
     struct piece *pieces;
     size_t piece_capacity, piece_start, piece_count; /* a ring as well */
     uint64_t last_at_ns;                             /* of the newest piece: order is kept */
@@ -548,6 +549,7 @@ static struct net_end *deliver_piece(struct connection *connection, int side,
     case PIECE_DATA:
         *is_refused = is_unknown;
         stream->arrived += piece->size;
+        stream->unacknowledged -= is_unknown ? 0 : piece->size;
         end->net->bytes += piece->size;
         break;
     case PIECE_FIN:
@@ -924,10 +926,12 @@ size_t net_writable(const struct net_end *end)
 
 size_t net_under_way(const struct net_end *end)
 {
-    if (end->connection == NULL || end->state != NET_OPEN ||
-        is_gone(&end->connection->ends[1 - end->side]))
+    if (end->connection == NULL)
         return 0;
+    const struct net_end *other = &end->connection->ends[1 - end->side];
     const struct stream *stream = stream_out(end);
+    if (end->state != NET_OPEN || is_gone(other))
+        return other->machine == LINKS_CLIENTS ? stream->unacknowledged : 0;
     return stream->size - stream->arrived + (stream->fin_sent && !stream->fin_arrived);
 }
 
@@ -1024,6 +1028,7 @@ static ptrdiff_t send_parts(struct net_end *end, const struct iovec *parts, int 
     }
     if (sent < asked)
         want_room(connection, end->side);
+    stream->unacknowledged += sent;
     put_pieces(connection, end->side, sent);
     return sent == 0 && asked > 0 ? -EAGAIN : (ptrdiff_t)sent;
 }
@@ -1063,6 +1068,7 @@ bool net_inject(struct net *net, int from, int to, uint16_t port, const void *by
     struct memory *before = memory_enter(NULL);
     trace_bytes(net->trace, bytes, size);
     ring_put(stream_out(newest), bytes, size);
+    stream_out(newest)->unacknowledged += size;
     put_pieces(newest->connection, newest->side, size);
     memory_enter(before);
     return true;

@@ -63,9 +63,11 @@ void net_shutdown(struct net_end *end); /* no more will be written */
 void net_close(struct net_end *end);    /* the end is gone for its owner */
 void net_reset(struct net_end *end); /* by the owner: SO_LINGER 0; the end is gone for its owner */
 
-size_t net_readable(const struct net_end *end);  /* bytes; end of stream and errors count as 1 */
-size_t net_writable(const struct net_end *end);  /* room in the window */
-size_t net_under_way(const struct net_end *end); /* written and not arrived; the end counts as 1 */
+size_t net_readable(const struct net_end *end); /* bytes; end of stream and errors count as 1 */
+size_t net_writable(const struct net_end *end); /* room in the window */
+/* Bytes written and not arrived; the end counts as 1. What a client has missed by closing its socket
+ * counts for ever, as on Linux. */
+size_t net_under_way(const struct net_end *end);
 /* The round trip in ms, at least 1. `is_waiting`: a packet was sent again in vain. */
 uint32_t net_trip_ms(const struct net_end *end, bool *is_waiting);
 bool net_hung_up(const struct net_end *end); /* the other side has ended its half, or an error */

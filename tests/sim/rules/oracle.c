@@ -95,6 +95,7 @@ void oracle_free(struct oracle *oracle)
     collections_release(oracle);
     free(oracle->messages);
     free(oracle->elements);
+    free(oracle->held);
     free(oracle->group_reads);
     free(oracle->lacks);
     free(oracle->events);

@@ -215,6 +215,11 @@ void oracle_element_pushed(struct oracle *oracle, uint64_t number, enum exec_end
 uint64_t oracle_element_judged(const struct oracle *oracle, uint64_t number);
 uint64_t oracle_element_taken(struct oracle *oracle, uint64_t number);
 void oracle_taker_lost(struct oracle *oracle, bool has_heard_all);
+/* The client that has got an element has had another reply on the same connection (S40). Whether an
+ * element was held and has returned; and whether any is held now (L16). */
+void oracle_element_kept(struct oracle *oracle, uint64_t number);
+bool oracle_element_has_returned(const struct oracle *oracle, uint64_t number);
+bool oracle_holds_elements(const struct oracle *oracle);
 /* A client reads an entry of a stream. */
 uint64_t oracle_element_seen(struct oracle *oracle, uint64_t number);
 /* XREADGROUP by a consumer of the name "r<number>", with the number that the first returns (S31). */

@@ -219,14 +219,29 @@ static uint64_t last_version(const struct kv *kv)
     return stats.last_version;
 }
 
+/* The model does not know the writes since `version`. */
+static void skip_versions(struct oracle *oracle, uint64_t version)
+{
+    for (; version < last_version(oracle->reference); version++)
+        shadow_skip_version(oracle->shadow);
+}
+
 void calls_apply_to_reference(struct oracle *oracle, const struct kv_op *call,
                               const struct kv_listener *listener)
 {
     uint64_t version = last_version(oracle->reference);
 
     kv_op_apply(oracle->reference, call, listener);
-    for (; version < last_version(oracle->reference); version++)
-        shadow_skip_version(oracle->shadow);
+    skip_versions(oracle, version);
+}
+
+void calls_apply_record(struct oracle *oracle, const struct kv_record *record,
+                        const struct kv_listener *listener)
+{
+    uint64_t version = last_version(oracle->reference);
+
+    kv_apply(oracle->reference, record, listener);
+    skip_versions(oracle, version);
 }
 
 static void apply_alone(struct oracle *oracle, const struct entry *entry, const struct kv_op *call,

@@ -1,6 +1,6 @@
 /* Elements of lists, sorted sets and streams, for which clients wait (clients/worker.h). They have a database of their own.
  *
- *     S30  an element reaches one client at most; and one that was acknowledged and has reached nobody is still there,
+ *     S30  an element reaches one client at most, unless it was held (oracle_held.c); and one that was acknowledged and has reached nobody is still there,
  *          unless who was to get it never heard how its request ended
  *     S31  an entry of a stream is given to one consumer of the group as a new one, and told to that
  *          consumer's client. Each request has a consumer of its own here
@@ -14,6 +14,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "kv/held.h"
 #include "kv/types/stream_group.h"
 #include "tests/sim/rules/oracle_state.h"
 
@@ -155,7 +156,8 @@ static bool visit(struct oracle *oracle, const struct entry *entry, const struct
 struct taking {
     struct oracle *oracle;
     const struct entry *entry;
-    struct group_read *read; /* NULL: it is no XREADGROUP */
+    struct group_read *read;      /* NULL: it is no XREADGROUP */
+    const struct kv_record *held; /* its record, if it is a held pop; or NULL */
     bool has_taken;
 };
 
@@ -171,6 +173,8 @@ static void note_taken(void *context, const struct kv_reply *answer)
         return;
     struct followed *element = get(taking->oracle, number_of(&bytes));
     element->taken = oracle_users_now(taking->oracle);
+    if (taking->held != NULL)
+        held_note_taken(taking->oracle, taking->entry, taking->held, number_of(&bytes));
     if (taking->read == NULL)
         return;
     if (element->reader != 0)
@@ -223,14 +227,18 @@ static void check_once(struct oracle *oracle, const struct entry *entry,
 bool elements_apply(struct oracle *oracle, const struct entry *entry,
                     const struct kv_record *command, const struct kv_op *call)
 {
-    struct taking taking = { .oracle = oracle, .entry = entry };
+    struct taking taking = { .oracle = oracle,
+                             .entry = entry,
+                             .held = kv_op_holds(call) ? command : NULL };
     const struct kv_listener listener = { .on_reply = note_taken, .context = &taking };
 
     if (!visit(oracle, entry, call))
         return false;
     if (call->opcode == KV_OP_XREADGROUP)
         taking.read = get_read(oracle, entry, call);
-    calls_apply_to_reference(oracle, call, &listener);
+    if (kv_op_has_flag(call, OP_RELEASES))
+        held_note_release(oracle, entry, command);
+    calls_apply_record(oracle, command, &listener);
     note_lacks(oracle);
     if (is_of_wait(command) && taking.has_taken)
         check_once(oracle, entry, command);
@@ -261,7 +269,8 @@ uint64_t oracle_element_taken(struct oracle *oracle, uint64_t number)
 {
     struct followed *element = get(oracle, number);
 
-    if (!element->has_come || element->was_taken)
+    element->repeats += element->was_taken;
+    if (!element->has_come || element->repeats > element->returns)
         trace_fail(oracle->options.trace, "S30", "a client gets element %" PRIu64 ", which %s",
                    number, element->was_taken ? "another one has got" : "has not committed");
     element->was_taken = true;
@@ -331,7 +340,7 @@ static void see(void *context, const struct kv_reply *answer)
     if (answer->type != KV_REPLY_BYTES || number == 0)
         return;
     struct followed *element = get(oracle, number);
-    if (element->was_taken)
+    if (element->was_taken && element->repeats == element->returns)
         trace_fail(oracle->options.trace, "S30",
                    "element %" PRIu64 " has reached a client, and is there in the end", number);
     element->is_there = true;
@@ -402,7 +411,7 @@ void elements_check_end(struct oracle *oracle)
         see_stream(oracle, streams[i]);
     for (size_t i = 1; i < oracle->element_count; i++)
         lost += oracle->elements[i].has_come && !oracle->elements[i].was_taken &&
-                !oracle->elements[i].is_there;
+                !oracle->elements[i].is_there && !oracle->elements[i].is_held;
     if (!oracle->has_lost_waits &&
         lost > TAKEN_AT_ONCE * (oracle->takers_lost - oracle->takers_heard))
         trace_fail(oracle->options.trace, "S30",

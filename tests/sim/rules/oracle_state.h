@@ -219,9 +219,18 @@ struct served {
 };
 #define SERVED_KEPT 1024
 
+/* An element of a held pop (oracle_held.c). */
+struct held_element {
+    uint64_t number;
+    uint64_t client, sequence, clock_ms; /* of the pop */
+};
+
 /* Of a list, sorted set or stream (oracle_elements.c). */
 struct followed {
     bool has_come, was_refused, was_taken, is_there;
+    bool is_held, was_kept;  /* oracle_held.c */
+    uint32_t returns;        /* how often it was held, and has returned */
+    uint32_t repeats;        /* how often a client has got it after the first one */
     uint64_t brought, taken; /* when it has last come, and gone: see oracle_users_now() */
     uint64_t judged;         /* its leader knew the users of that moment at least */
     uint64_t reader;         /* the number of the XREADGROUP that has got it; 0: none */
@@ -305,10 +314,13 @@ struct oracle {
     size_t group_read_count, group_read_capacity;
     uint16_t *lacks; /* of enum lack, after each call about elements that has changed them */
     size_t lack_count, lack_capacity;
-    uint64_t elements_returned;        /* came again */
-    uint64_t takers_lost;              /* requests for elements whose end is not known */
-    uint64_t takers_heard;             /* of these: all that was sent to the client has come */
-    bool has_lost_waits;               /* a process has ended, or a snapshot has replaced a store */
+    uint64_t elements_returned; /* came again */
+    uint64_t takers_lost;       /* requests for elements whose end is not known */
+    uint64_t takers_heard;      /* of these: all that was sent to the client has come */
+    bool has_lost_waits;        /* a process has ended, or a snapshot has replaced a store */
+    bool has_installed;         /* a snapshot has replaced a store */
+    struct held_element *held;
+    size_t held_count, held_capacity;
     struct served served[SERVED_KEPT]; /* a ring */
     uint64_t served_count;
     struct user_asked *user_asked; /* by number, from 1 on */
@@ -418,6 +430,9 @@ void calls_apply(struct oracle *oracle, const struct entry *entry, const struct 
 /* Applies a call of which the model knows nothing. `listener` may be NULL. */
 void calls_apply_to_reference(struct oracle *oracle, const struct kv_op *call,
                               const struct kv_listener *listener);
+/* The same for a whole record, whose identity names a held pop. */
+void calls_apply_record(struct oracle *oracle, const struct kv_record *record,
+                        const struct kv_listener *listener);
 
 /* -- oracle_users.c ------------------------------------------------------------------------------ */
 
@@ -457,6 +472,14 @@ static inline bool is_of_wait(const struct kv_record *command)
 {
     return command->has_identity && (command->sequence & INT64_MAX) >= 1u << 24;
 }
+
+/* -- oracle_held.c ------------------------------------------------------------------------------- */
+
+/* A committed pop holds an element; a committed record releases a pop. */
+void held_note_taken(struct oracle *oracle, const struct entry *entry, const struct kv_record *pop,
+                     uint64_t number);
+void held_note_release(struct oracle *oracle, const struct entry *entry,
+                       const struct kv_record *record);
 
 /* -- oracle_waits.c ------------------------------------------------------------------------------ */
 

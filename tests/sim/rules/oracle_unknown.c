@@ -30,7 +30,7 @@ void unknown_on_step(struct oracle *oracle, int slot, const struct raft *raft,
     if (event->type == RAFT_INSTALLED) {
         node->installed_ns = oracle_now_ns(oracle);
         node->installed_term = raft->term;
-        oracle->has_lost_waits = true;
+        oracle->has_lost_waits = oracle->has_installed = true;
     }
     if (node->awaits_commit &&
         event->now_ms + 1 - node->committed_ms >= NODE_STALL_ELECTIONS * raft->election_ms_max)

@@ -84,8 +84,8 @@ static void check_call(struct oracle *oracle, int leader, const struct entry *en
     const struct group_read *read =
         call.opcode == KV_OP_XREADGROUP ? elements_find_read(oracle, &call) : NULL;
 
-    if (call.opcode == KV_OP_LPUSH || call.opcode == KV_OP_ZADD)
-        return; /* it puts something back */
+    if (kv_op_def(call.opcode)->blocks.on == OP_NOT_BLOCKED)
+        return; /* it puts something back, or releases a held pop */
     if (read != NULL)
         oracle->nodes[read->node].origin = command->client;
     const int home = home_of(oracle, command);

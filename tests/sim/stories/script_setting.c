@@ -79,6 +79,16 @@ static bool set_reads(struct script_run *run)
     return script_want_end(run);
 }
 
+static bool set_pops(struct script_run *run)
+{
+    const char *word = script_word(run);
+
+    if (word == NULL || strcmp(word, "at-least-once") != 0)
+        return script_mistake(run, "at-least-once");
+    run->plan.config.holds_pops = true;
+    return script_want_end(run);
+}
+
 static bool set_bytes(struct script_run *run, uint64_t *bytes)
 {
     return script_want_number(run, bytes) && script_want_end(run);
@@ -168,6 +178,7 @@ script_command *script_find_setting(const char *word)
         { "election", set_election },
         { "flush", set_flush },
         { "reads", set_reads },
+        { "pops", set_pops },
         { "forward", set_forward },
         { "long-work", set_long_work },
         { "store-bytes", set_store_bytes },
