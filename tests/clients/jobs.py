@@ -3,11 +3,18 @@
 import os
 import select
 import sys
+import urllib.parse
 
 from celery import Celery
+from kombu.exceptions import OperationalError
 
 app = Celery("jobs", broker=os.environ["REDIS_URL"])
 app.conf.task_ignore_result = True
+SENTINELS = os.environ.get("SENTINELS", "").split()
+if SENTINELS:
+    url = urllib.parse.urlparse(os.environ["REDIS_URL"])
+    app.conf.broker_url = ";".join(f"sentinel://{url.hostname}:{port}{url.path}" for port in SENTINELS)
+    app.conf.broker_transport_options = {"master_name": "mymaster"}
 
 
 @app.task(name="job")
@@ -21,6 +28,11 @@ if __name__ == "__main__":
     count = 0
     while not select.select([sys.stdin], [], [], 0.001)[0]:
         queue = queues[count % len(queues)]
-        job.apply_async((f"{queue} {count}",), queue=queue, retry=False)
+        try:
+            job.apply_async((f"{queue} {count}",), queue=queue, retry=False)
+        except OperationalError:
+            if not SENTINELS:
+                raise
+            print(count)
         count += 1
     print(count)

@@ -412,7 +412,8 @@ def a_leader_that_cannot_commit_makes_no_backup(build):
         check(pathlib.Path(file).is_file(), f"and makes a backup: {host}:{file}")
 
 
-run(a_leader_that_cannot_commit_makes_no_backup, a_backup_may_be_on_another_disk, a_backup_begins_a_new_cluster, who_was_only_sent_the_backup_elects_nobody,
-    the_old_nodes_are_refused, what_cannot_be_restored_is_refused, the_file_is_needed_once,
-    damage_of_the_only_voter_is_refused_and_left_alone, a_client_that_leaves_is_not_waited_for,
-    seconds=120)
+if __name__ == "__main__":
+    run(a_leader_that_cannot_commit_makes_no_backup, a_backup_may_be_on_another_disk, a_backup_begins_a_new_cluster, who_was_only_sent_the_backup_elects_nobody,
+        the_old_nodes_are_refused, what_cannot_be_restored_is_refused, the_file_is_needed_once,
+        damage_of_the_only_voter_is_refused_and_left_alone, a_client_that_leaves_is_not_waited_for,
+        seconds=120)

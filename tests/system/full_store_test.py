@@ -123,5 +123,6 @@ def pending_entries_take_an_eighth_more_at_most(build):
         check(loaded <= limit * 9 // 8 + BLOCK, f"the limit holds after a restart: {loaded} bytes")
 
 
-run(a_worker_works_a_queue_off, what_moves_data_uses_the_reserve, users_and_groups_are_removed_without_any_room,
-    copies_of_a_collection_fit_after_a_restart, pending_entries_take_an_eighth_more_at_most, seconds=60)
+if __name__ == "__main__":
+    run(a_worker_works_a_queue_off, what_moves_data_uses_the_reserve, users_and_groups_are_removed_without_any_room,
+        copies_of_a_collection_fit_after_a_restart, pending_entries_take_an_eighth_more_at_most, seconds=60)

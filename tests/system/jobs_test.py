@@ -6,6 +6,9 @@ worker there may lose the job that it is about to get. Sidekiq and Celery take i
 note it with a second request, which then fails. BullMQ moves it in one step, and loses none. Celery and BullMQ run a job
 again if they could not tell that it was done. Libraries that are not installed are left out.
 
+Clients of Sentinels are all at the leader, so each death is that of the workers' node. With "Pops": "at-least-once", Sidekiq
+and Celery lose no job then either.
+
 RAFTKV_FAILOVER_CHANGES: how many leaders are killed."""
 
 import collections
@@ -35,20 +38,23 @@ class Library:
 
     losses = THREADS  # of jobs, at most, when the workers' node dies
 
-    def __init__(self, cluster, database, queue, taken, producer, worker):
+    def __init__(self, cluster, database, queue, taken, producer, worker, has_sentinels=False):
+        """With `has_sentinels`, all find the leader by Sentinels, and there is only the queue whose node dies."""
+        self.names = QUEUES[1:] if has_sentinels else QUEUES
+        self.sentinels = " ".join(map(str, cluster.ports)) if has_sentinels else ""
         self.name = type(self).__name__.lower()
         self.done = cluster.directory / f"{self.name}.done"
         self.log = cluster.directory / f"{self.name}.out"
         self.database, self.taken = database, taken
-        self.queues = [("LRANGE", queue.format(name), 0, -1) for name in QUEUES]
+        self.queues = [("LRANGE", queue.format(name), 0, -1) for name in self.names]
         mortal, *self.nodes = cluster.nodes
         self.done.touch()
-        self.workers = [self.start(node, *worker, queue) for node, queue in zip((self.nodes[0], mortal), QUEUES)]
-        self.producer = self.start(self.nodes[1], *producer, *QUEUES, stdin=subprocess.PIPE, stdout=subprocess.PIPE)
+        self.workers = [self.start(mortal if name == "dies" else self.nodes[0], *worker, name) for name in self.names]
+        self.producer = self.start(self.nodes[1], *producer, *self.names, stdin=subprocess.PIPE, stdout=subprocess.PIPE)
 
     def start(self, node, *command, **how):
         environment = dict(os.environ, REDIS_URL=f"redis://{node.host}:{node.client_port}/{self.database}", DONE=str(self.done),
-                           PYTHONDONTWRITEBYTECODE="1")
+                           SENTINELS=self.sentinels, PYTHONDONTWRITEBYTECODE="1")
         with self.log.open("ab") as log:
             return subprocess.Popen(command, cwd=CLIENTS, env=environment, stderr=log, **{"stdout": log, **how})
 
@@ -58,7 +64,7 @@ class Library:
 
     def counts(self):
         of_queues = collections.Counter(job.split()[0] for job in self.ran())
-        return [of_queues[queue] for queue in QUEUES]
+        return [of_queues[queue] for queue in self.names]
 
     def check_alive(self):
         for process in (self.producer, *self.workers):
@@ -71,17 +77,20 @@ class Library:
             values = [client.ask(*command) for command in commands]
         return [f"{queue.decode()} {number.decode()}" for queue, number in re.findall(rb"(lives|dies) (\d+)", b"".join(values))]
 
-    def finish(self):
-        """The workers end when there is nothing left to do."""
+    def stop_producer(self):
         told, _ = self.producer.communicate(timeout=patience(20))
         check(self.producer.returncode == 0, f"{self.name} accepts every job\n{self.log.read_text()[-2000:]}")
-        self.accepted = [f"{QUEUES[i % len(QUEUES)]} {i}" for i in range(int(told))]
+        *failed, count = map(int, told.split())
+        self.accepted = [f"{self.names[i % len(self.names)]} {i}" for i in sorted(set(range(count)) - set(failed))]
+
+    def finish(self):
+        """The workers end when there is nothing left to do."""
         eventually(f"{self.name}: every job is taken", lambda: not self.stored(*self.queues), 30)
         eventually(f"{self.name}: all run whose node lives",
                    lambda: all(job in self.ran() for job in self.accepted if job.startswith("lives")), 30)
         self.end(subprocess.Popen.terminate)
 
-    def judge(self):
+    def judge(self, may_lose):
         for process in self.workers:
             process.wait(patience(20))
         accepted, ran, stored = self.accepted, self.ran(), set(self.stored(*self.queues, self.taken))
@@ -89,7 +98,7 @@ class Library:
         again = [job for job, count in ran.items() if count > 1 or job in stored]
         print(f"  {self.name}: {len(accepted)} jobs; of those at the node that died, {len(lost)} are lost, {len(again)} run again")
         check(not [job for job in lost + again if job.startswith("lives")], f"{self.name}: every job runs once: {lost}, {again}")
-        check(len(lost) <= self.losses * CHANGES, f"{self.name}: a worker loses no more than it was to get: {lost}")
+        check(len(lost) <= self.losses * CHANGES * may_lose, f"{self.name}: a worker loses no more than it may: {lost}")
 
     def end(self, how):
         for process in (self.producer, *self.workers):
@@ -97,9 +106,9 @@ class Library:
 
 
 class Sidekiq(Library):
-    def __init__(self, cluster):
+    def __init__(self, cluster, **how):
         super().__init__(cluster, 1, "queue:{}", ("ZRANGE", "retry", 0, -1), ["ruby", "jobs.rb"],
-                         ["sidekiq", "-r", "./jobs.rb", "-c", str(THREADS), "-t", "5", "-q"])
+                         ["sidekiq", "-r", "./jobs.rb", "-c", str(THREADS), "-t", "5", "-q"], **how)
 
     @staticmethod
     def is_installed():
@@ -107,10 +116,10 @@ class Sidekiq(Library):
 
 
 class Celery(Library):
-    def __init__(self, cluster):
+    def __init__(self, cluster, **how):
         super().__init__(cluster, 2, "{}", ("HVALS", "unacked"), [DEBIAN_PYTHON, "jobs.py"],
                          [DEBIAN_PYTHON, "-m", "celery", "-A", "jobs", "worker", "-P", "threads", "-c", str(THREADS),
-                          "--without-gossip", "--without-mingle", "--without-heartbeat", "-l", "WARNING", "-Q"])
+                          "--without-gossip", "--without-mingle", "--without-heartbeat", "-l", "WARNING", "-Q"], **how)
 
     @staticmethod
     def is_installed():
@@ -129,11 +138,9 @@ class BullMQ(Library):
         return has_npm()
 
 
-def no_job_is_lost(build):
-    with Cluster(build, 3) as cluster, contextlib.ExitStack() as stack:
-        cluster.start()
-        mortal = cluster.nodes[0]
-        libraries = [library(cluster) for library in (Sidekiq, Celery, BullMQ) if library.is_installed()]
+def work_while_leaders_die(cluster, kinds, choose_victim, **how):
+    with contextlib.ExitStack() as stack:
+        libraries = [library(cluster, **how) for library in kinds if library.is_installed()]
         for library in libraries:
             stack.callback(library.end, subprocess.Popen.kill)
         before = {library: [0, 0] for library in libraries}
@@ -146,15 +153,45 @@ def no_job_is_lost(build):
         eventually("all have begun", all_go_on, START_SECONDS_MAX)
         for _ in range(CHANGES):
             eventually("all go on", all_go_on, 30)
-            hand_over(cluster, mortal)
-            mortal.kill()
+            choose_victim().kill()
             make_whole(cluster)
             before = {library: library.counts() for library in libraries}
         eventually("all go on", all_go_on, 30)
         for library in libraries:
+            library.stop_producer()
+        eventually("no element stays held", lambda: cluster.leader().status()["elements_held"] == "0", 60)
+        for library in libraries:
             library.finish()
         for library in libraries:
-            library.judge()
+            library.judge(may_lose=cluster.settings.get("Pops") != "at-least-once")
+
+
+def no_job_is_lost(build):
+    with Cluster(build, 3) as cluster:
+        cluster.start()
+        mortal = cluster.nodes[0]
+
+        def mortal_as_leader():
+            hand_over(cluster, mortal)
+            return mortal
+
+        work_while_leaders_die(cluster, (Sidekiq, Celery, BullMQ), mortal_as_leader)
+
+
+def work_through_sentinels(build, pops):
+    with Cluster(build, 3, {"Pops": pops}) as cluster:
+        cluster.start()
+        work_while_leaders_die(cluster, (Sidekiq, Celery), cluster.leader, has_sentinels=True)
+
+
+def no_job_is_lost_through_sentinels(build):
+    work_through_sentinels(build, "at-least-once")
+
+
+def the_default_loses_few_through_sentinels(build):
+    """For comparison."""
+    if "RAFTKV_TEST_SHORT" not in os.environ:
+        work_through_sentinels(build, "at-most-once")
 
 
 def an_idle_celery_worker_outlasts_its_cluster(build):
@@ -198,4 +235,5 @@ def an_idle_celery_worker_outlasts_its_cluster(build):
 
 
 if __name__ == "__main__":
-    run(no_job_is_lost, an_idle_celery_worker_outlasts_its_cluster, seconds=START_SECONDS_MAX + 60 + 20 * CHANGES)
+    run(no_job_is_lost, no_job_is_lost_through_sentinels, the_default_loses_few_through_sentinels,
+        an_idle_celery_worker_outlasts_its_cluster, seconds=START_SECONDS_MAX + 60 + 20 * CHANGES)

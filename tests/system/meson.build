@@ -3,7 +3,7 @@
 # whose deadlines are long.
 system_tests = ['admin', 'admin_access', 'backup', 'bounds', 'breath', 'certificates', 'churn', 'client_tls', 'clients', 'config', 'databases', 'directory', 'durability',
   'expiry', 'failover', 'full_disk', 'full_store', 'hostile', 'identity', 'idle', 'jobs', 'keys', 'large', 'leaderless', 'lease', 'limits', 'load', 'long_commands', 'long_scripts', 'manual',
-  'members', 'messages', 'moved', 'names', 'network', 'operator', 'outcome', 'password', 'pipeline', 'process',
+  'members', 'messages', 'moved', 'names', 'network', 'operator', 'outcome', 'password', 'pipeline', 'pops', 'process',
   'recover', 'redirect', 'redis', 'redis_clients', 'refused', 'released', 'repair', 'restored', 'scripts',
   'secrets', 'secure',
   'session', 'signals', 'sizes', 'snapshot',

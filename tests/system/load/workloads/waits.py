@@ -1,7 +1,9 @@
 """Workers block at every node. Each job reaches one of them, and none goes to a node that cannot deliver it.
 
 A job may be lost only with a wait whose outcome is unknown. That alone would let a node swallow job after job, so two
-more checks are sharper: during_outage() and outlast()."""
+more checks are sharper: during_outage() and outlast().
+
+With "Pops": "at-least-once", no job may be lost at all, and a few may come again for each fault."""
 
 import asyncio
 import collections
@@ -22,6 +24,7 @@ LIST_POPS = [
 RANKED_POPS = [(("BZPOPMIN", "ranked jobs", 0.2), lambda reply: reply[1])]
 WORKERS = [LIST_POPS, LIST_POPS, RANKED_POPS]  # at each node: they can take three times the jobs that come
 TRIES = 3
+REPEATS_MAX = 3  # for each worker and fault: its last job, and those whose confirmations were on their way
 
 
 class Waits(Workload):
@@ -34,9 +37,15 @@ class Waits(Workload):
         self.delivered = collections.Counter()
         self.doubted = 0  # waits since the last fault
         self.was_new = run.is_new  # ever since then
+        self.holds = run.cluster.settings.get("Pops") == "at-least-once"
         self.sleepers = {}  # node: the queue on which a client waits there without a time-out
 
+    async def all_report(self, name, value):
+        return all([(await self.run.status(node)).get(name) == value for node in self.run.nodes])
+
     async def prepare(self):
+        if self.holds:
+            await self.run.until("pops are held", partial(self.all_report, "pops", "at-least-once"))
         self.sleeping = [self.run.spawn(self.outlast(Client(self.run, node))) for node in self.run.nodes]
 
     def steps(self):
@@ -58,10 +67,10 @@ class Waits(Workload):
     async def work(self, client, pops):
         command, job_of = self.run.chance.choice(pops)
         [reply] = await client.ask_all([command])
-        self.doubted += not is_done(reply) and may_be_done(reply)
+        self.doubted += not self.holds and not is_done(reply) and may_be_done(reply)
         if value_of(reply) is not None:
             self.delivered[job_of(reply)] += 1
-            check(self.delivered[job_of(reply)] == 1, f"{job_of(reply)} reaches one worker")
+            check(self.holds or self.delivered[job_of(reply)] == 1, f"{job_of(reply)} reaches one worker")
 
     async def outlast(self, client):
         """A wait without a time-out goes on through most faults. When one ends it, the leader must forget it too: what
@@ -141,11 +150,16 @@ class Waits(Workload):
             return all(task.done() for task in self.sleeping)
 
         await run.until("each wait that has outlasted the faults is served", are_awake)
+        if self.holds:
+            await run.until("no element stays held", partial(self.all_report, "elements_held", "0"))
         left = collections.Counter(await run.shared().insist("ZRANGE", "ranked jobs", 0, -1))
         for queue in ("jobs", "more jobs"):
             left.update(await run.shared().insist("LRANGE", queue, 0, -1))
         found = self.delivered + left
-        check(max(found.values(), default=1) == 1, f"no job is there twice: {found.most_common(3)}")
+        repeats = sum(found.values()) - len(found)
+        run.counts["jobs that came again"] += repeats
+        allowed = self.holds * REPEATS_MAX * len(WORKERS) * len(run.nodes) * len(run.plan.struck)
+        check(repeats <= allowed, f"at most {allowed} jobs are there twice: {repeats}, as {found.most_common(3)}")
         check(not self.refused & set(found), f"no job that was refused is there: {self.refused & set(found)}")
         lost = self.due - set(found)
         check(len(lost) <= self.doubted, f"only waits in doubt lose a job, and {self.doubted} were: {sorted(lost)}")
