@@ -174,13 +174,13 @@ void elements_random(const struct kv *kv, const struct op_context *ctx)
 
     op_open(kv, ctx, &opened);
     const uint32_t count = collection_count(&opened.elements);
-    int64_t told = count == 0 ? 0 : wanted < 0 ? -wanted : wanted > count ? count : wanted;
+    int64_t picks = count == 0 ? 0 : wanted < 0 ? -wanted : wanted > count ? count : wanted;
     if (has_count)
         op_reply(ctx, &(struct kv_reply){ with_values ? KV_REPLY_PAIRS : KV_REPLY_ARRAY,
-                                          .number = told });
+                                          .number = picks });
     else if (count == 0)
         op_reply_plain(ctx, KV_REPLY_NULL);
-    for (int64_t i = 0; i < told; i++) {
+    for (int64_t i = 0; i < picks; i++) {
         uint32_t rank = wanted < 0 ? elements_random_rank(count, &random)
                                    : shuffled((uint32_t)i, count, random);
         collection_at(&opened.elements, rank, &element);
@@ -198,7 +198,7 @@ struct scan {
     const struct op_context *ctx;
     struct glob glob;
     bool has_pattern;
-    uint32_t visited, matched, looked_at_again, told;
+    uint32_t visited, matched, looked_at_again, replied;
     uint64_t bytes; /* size of the elements that matched */
     uint64_t matches[(SCAN_KEYS_MAX + SCAN_BUCKET_KEYS_MAX) / 64];
 };
@@ -222,14 +222,14 @@ static void reply_match(void *context, const struct element *element)
     struct scan *scan = (struct scan *)context;
     uint32_t i = scan->looked_at_again++;
 
-    if ((scan->matches[i / 64] >> i % 64 & 1) == 0 || scan->told == scan->matched)
+    if ((scan->matches[i / 64] >> i % 64 & 1) == 0 || scan->replied == scan->matched)
         return;
     element_reply_name(scan->ctx, element);
     if (op_value_type(scan->ctx) == KV_TYPE_HASH)
         element_reply_value(scan->ctx, element);
     else if (op_value_type(scan->ctx) == KV_TYPE_ZSET)
         op_reply_score(scan->ctx, element->score, KV_FORM_PLAIN);
-    scan->told++;
+    scan->replied++;
 }
 
 /* Finds matching elements from `cursor` on, and returns the next cursor. If the pattern runs out of
@@ -277,6 +277,6 @@ void elements_scan(const struct kv *kv, const struct op_context *ctx)
     op_reply_array(ctx, 2);
     op_reply_cursor(ctx, next);
     op_reply_array(ctx, scan.matched * per_element);
-    for (uint32_t cursor = from; scan.told < scan.matched;)
+    for (uint32_t cursor = from; scan.replied < scan.matched;)
         cursor = collection_scan(&opened.elements, cursor, 1, reply_match, &scan);
 }

@@ -176,11 +176,12 @@ void cost_scan_elements(const struct estimate *estimate)
     const uint64_t all =
         cost_measure(estimate, &estimate->key).reply_bytes + estimate->in_flight.memory_bytes;
     const uint64_t longest = cost_longest_element(estimate);
-    const uint64_t told =
+    const uint64_t reply_bytes =
         smaller(all, SCAN_BYTES_MAX + longest + UINT64_C(2) * OP_REPLY_BYTES * SCAN_KEYS_MAX);
 
     estimate->cost->work = SCAN_KEYS_MAX * WORK_LOOK;
-    cost_replies(estimate, told + 3 * OP_REPLY_BYTES); /* two arrays, and the cursor's digits */
+    cost_replies(estimate,
+                 reply_bytes + 3 * OP_REPLY_BYTES); /* two arrays, and the cursor's digits */
 }
 
 /* Counts a reply with the op's COUNT of elements; a negative COUNT allows repetitions. Returns the
@@ -190,25 +191,25 @@ static uint64_t picks(const struct estimate *estimate, enum cost_pick pick)
     const struct kv_op *op = estimate->op;
     const int64_t wanted = op_count_given(op);
     uint64_t count = smaller(wanted < 0 ? 0 - (uint64_t)wanted : (uint64_t)wanted, UINT32_MAX);
-    uint64_t told = count * (cost_longest_element(estimate) + COST_ELEMENT_REPLY_BYTES);
+    uint64_t reply_bytes = count * (cost_longest_element(estimate) + COST_ELEMENT_REPLY_BYTES);
     struct opened opened;
 
-    if (told > COST_SMALL_REPLY) {
+    if (reply_bytes > COST_SMALL_REPLY) {
         cost_open(estimate, &estimate->key, &opened);
         const struct measured now = cost_measure_opened(&opened);
         if (wanted >= 0)
             count = smaller(count, now.count + cost_unknown(estimate));
         if (wanted < 0) {
-            told = work_times(count, cost_reply_of_any(estimate, &now, 1));
+            reply_bytes = work_times(count, cost_reply_of_any(estimate, &now, 1));
         } else if (pick != COST_ANYWHERE && cost_ranks_stay(estimate)) {
             const uint64_t size = smaller(count, now.count);
             const uint64_t from = pick == COST_LAST ? now.count - size : 0;
-            told = cost_reply_at(&opened, (struct range){ from, size });
+            reply_bytes = cost_reply_at(&opened, (struct range){ from, size });
         } else {
-            told = cost_reply_of_any(estimate, &now, count);
+            reply_bytes = cost_reply_of_any(estimate, &now, count);
         }
     }
-    cost_replies(estimate, told);
+    cost_replies(estimate, reply_bytes);
     return count;
 }
 

@@ -648,16 +648,16 @@ static void lpos(const struct kv *kv, const struct op_context *ctx)
     struct matches found;
     if (!search(kv, ctx, &list.elements, &found))
         return;
-    const uint32_t told = found.count > skipped ? found.count - (uint32_t)skipped : 0;
-    if (!reply_fits(kv->store, ctx, (uint64_t)told * REPLY_ELEMENT_BYTES))
+    const uint32_t reply_count = found.count > skipped ? found.count - (uint32_t)skipped : 0;
+    if (!reply_fits(kv->store, ctx, (uint64_t)reply_count * REPLY_ELEMENT_BYTES))
         return;
     if (op_has(ctx, KV_WITH_COUNT))
-        op_reply_array(ctx, told);
-    else if (told == 0)
+        op_reply_array(ctx, reply_count);
+    else if (reply_count == 0)
         op_reply_plain(ctx, KV_REPLY_NULL);
     collection_walk(&walk, &list.elements, found.from, found.to - found.from,
                     ctx->op->numbers[0] < 0);
-    for (uint32_t i = 0; told > 0 && i < found.count; i++) {
+    for (uint32_t i = 0; reply_count > 0 && i < found.count; i++) {
         const uint32_t index = find_next(&walk, &found.wanted);
         if (i >= skipped)
             op_reply_number(ctx, index);

@@ -112,7 +112,7 @@ struct search {
     const struct kv *kv;
     struct glob glob;
     bool has_pattern;
-    uint64_t visited, matched, told;
+    uint64_t visited, matched, replied;
     uint64_t bytes; /* size of the keys that matched */
 };
 
@@ -148,17 +148,17 @@ static void reply_match(void *context, uint32_t handle)
     struct search *search = (struct search *)context;
     const struct kv_item item = kv_item_at(search->kv, handle);
 
-    if (search->told == search->matched || !matches(search, &item))
+    if (search->replied == search->matched || !matches(search, &item))
         return;
     op_reply_bytes(search->ctx, item.key, item.key_size);
-    search->told++;
+    search->replied++;
 }
 
 static void reply_matches(struct search *search, struct key_walk from)
 {
     search->glob.steps = UINT64_MAX; /* the counting pass stayed within the limit */
     op_reply_array(search->ctx, (uint32_t)search->matched);
-    while (search->told < search->matched)
+    while (search->replied < search->matched)
         (void)step(&from, reply_match, search);
 }
 

@@ -392,7 +392,7 @@ static void reply_news(const struct kv *kv, const struct op_context *ctx,
 static void xread(const struct kv *kv, const struct op_context *ctx)
 {
     struct kv_argument key, after;
-    int64_t told = 0;
+    int64_t stream_count = 0;
     size_t at = 0;
 
     while (kv_op_next(ctx->op, &at, &key) && kv_op_next(ctx->op, &at, &after)) {
@@ -401,15 +401,15 @@ static void xread(const struct kv *kv, const struct op_context *ctx)
             changes_reply_missing(kv, ctx);
             return;
         }
-        told += count > 0;
+        stream_count += count > 0;
     }
-    if (told == 0 && op_has(ctx, XREAD_OR_IDS))
+    if (stream_count == 0 && op_has(ctx, XREAD_OR_IDS))
         reply_ids(kv, ctx);
-    if (told == 0 && !op_has(ctx, XREAD_OR_IDS))
+    if (stream_count == 0 && !op_has(ctx, XREAD_OR_IDS))
         op_reply_plain(ctx, KV_REPLY_NULL_ARRAY);
-    if (told == 0)
+    if (stream_count == 0)
         return;
-    op_reply(ctx, &(struct kv_reply){ KV_REPLY_STREAMS, .number = told });
+    op_reply(ctx, &(struct kv_reply){ KV_REPLY_STREAMS, .number = stream_count });
     for (at = 0; kv_op_next(ctx->op, &at, &key) && kv_op_next(ctx->op, &at, &after);) {
         if (count_news(kv, ctx, &key, &after) == 0)
             continue;

@@ -56,7 +56,7 @@ static void reply_change(const struct op_context *ctx, const struct change *chan
 struct news {
     struct change_feed_cursor from;
     uint32_t count;
-    uint64_t told; /* the size of the reply with these changes */
+    uint64_t reply_bytes;
 };
 
 /* Finds the changes for XREAD. `after` is an id of 16 bytes, 1 byte for the last change, or empty
@@ -77,10 +77,10 @@ static bool find_news(const struct kv *kv, const struct kv_argument *after, int6
         change_feed_from_last(changes, &walk);
     }
     news->from = walk;
-    while ((most == 0 || news->count < most) && news->told < REPLY_BYTES_MAX &&
+    while ((most == 0 || news->count < most) && news->reply_bytes < REPLY_BYTES_MAX &&
            change_feed_next(&walk, &change)) {
         news->count++;
-        news->told += CHANGE_REPLY_BYTES + change.event.key.size;
+        news->reply_bytes += CHANGE_REPLY_BYTES + change.event.key.size;
     }
     return true;
 }
@@ -113,9 +113,9 @@ struct text {
 static void add(struct text *text, const char *element, const struct kv_change_id *id)
 {
     const uint32_t size = (uint32_t)strlen(element);
-    const struct stream_id told = id_of(id);
+    const struct stream_id entry_id = id_of(id);
     uint8_t digits[STREAM_ID_TEXT_MAX];
-    const uint32_t from = stream_print_id(&told, digits);
+    const uint32_t from = stream_print_id(&entry_id, digits);
 
     memcpy(text->bytes + text->size, element, size);
     memcpy(text->bytes + text->size + size, digits + from, sizeof digits - from);
@@ -141,7 +141,7 @@ uint64_t changes_reply_bytes(const struct estimate *estimate, const struct kv_ar
 
     if (estimate->in_flight.memory_bytes > 0) /* writes in flight will add changes */
         return REPLY_BYTES_MAX + CHANGE_REPLY_BYTES + KV_KEY_SIZE_MAX;
-    return find_news(estimate->kv, after, estimate->op->numbers[0], &news) ? news.told : 0;
+    return find_news(estimate->kv, after, estimate->op->numbers[0], &news) ? news.reply_bytes : 0;
 }
 
 /* -- XINFO STREAM ------------------------------------------------------------------------------ */

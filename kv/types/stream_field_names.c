@@ -92,13 +92,13 @@ uint64_t stream_entry_reply_bytes(const struct stream *stream, struct stream_nam
                                   const struct element *entry)
 {
     struct fields fields = fields_of(stream, names, entry);
-    uint64_t told = 3 * OP_REPLY_BYTES + STREAM_ID_TEXT_MAX;
+    uint64_t reply_bytes = 3 * OP_REPLY_BYTES + STREAM_ID_TEXT_MAX;
     struct element field;
 
     while (next_field(&fields, &field))
-        told += 2 * OP_REPLY_BYTES + field.name.size + field.value.size;
+        reply_bytes += 2 * OP_REPLY_BYTES + field.name.size + field.value.size;
     kv_step(stream->kv, entry->value.size);
-    return told;
+    return reply_bytes;
 }
 
 /* -- Sharing ----------------------------------------------------------------------------------- */

@@ -469,8 +469,9 @@ static void xinfo_cost(const struct estimate *estimate)
     stream_open(estimate->kv, &ctx, &estimate->key, &stream);
     const uint32_t first = stream_first(&stream), count = stream_entries(&stream);
     const struct range besides = ranks_of_groups(estimate, &stream);
-    const uint64_t told = stream_bytes(&stream, besides) + besides.size * PENDING_REPLY_BYTES;
-    stream_cost_reply(estimate, PENDING_REPLY_BYTES * 4 + 2 * told +
+    const uint64_t group_bytes =
+        stream_bytes(&stream, besides) + besides.size * PENDING_REPLY_BYTES;
+    stream_cost_reply(estimate, PENDING_REPLY_BYTES * 4 + 2 * group_bytes +
                                     (is_full ? reply_bytes_of_all_pending(&stream, most) : 0));
     for (uint32_t i = 0; i < 2 && !is_full; i++) { /* writes in flight may add entries */
         if (count == 0)

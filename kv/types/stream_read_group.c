@@ -155,23 +155,23 @@ static void xreadgroup(struct kv *kv, const struct op_context *ctx)
     bool has_group = true, has_all = true;
     struct reading reading;
     uint64_t entries = 0;
-    int64_t told = 0;
+    int64_t stream_count = 0;
     size_t at = 0;
 
     for (uint32_t i = 0; next_reading(kv, ctx, &at, &reading, &has_group); i++) {
         has_all = has_all && has_group;
         are_sent[i] = has_group && (reading.after.size > 0 || reading.news > 0);
-        told += are_sent[i];
+        stream_count += are_sent[i];
         entries += are_sent[i] ? count_given(ctx, &reading) : 0;
     }
     if (!has_all)
         op_reply_error(ctx, KV_NO_GROUP);
     else if (!work_take(kv, ctx, work_times(entries, WORK_CHANGE)))
         has_all = false;
-    else if (told == 0)
+    else if (stream_count == 0)
         op_reply_plain(ctx, KV_REPLY_NULL_ARRAY);
     else
-        op_reply(ctx, &(struct kv_reply){ KV_REPLY_STREAMS, .number = told });
+        op_reply(ctx, &(struct kv_reply){ KV_REPLY_STREAMS, .number = stream_count });
     if (has_all && count == 1) { /* the only stream is still open */
         read_group(kv, ctx, &reading, are_sent[0] != 0);
     } else if (has_all) {
@@ -420,7 +420,7 @@ static void adds_consumer(const struct estimate *estimate, const struct stream *
 static uint64_t reply_bytes_of_pending(const struct stream *stream, uint64_t from, uint64_t count,
                                        uint64_t most)
 {
-    uint64_t told = 0, longest = 0;
+    uint64_t reply_bytes = 0, longest = 0;
 
     for (uint64_t i = 0; i < count; i++) {
         const struct stream_id id = pending_at(stream, from + i);
@@ -429,12 +429,12 @@ static uint64_t reply_bytes_of_pending(const struct stream *stream, uint64_t fro
             stream_find_entry(stream, &id, &entry)
                 ? stream_entry_reply_bytes(stream, &(struct stream_names){ 0 }, &entry)
                 : 0;
-        told += one;
+        reply_bytes += one;
         longest = one > longest ? one : longest;
     }
-    if (most < count && most * longest < told)
-        told = most * longest;
-    return told + count * 5 * OP_REPLY_BYTES;
+    if (most < count && most * longest < reply_bytes)
+        reply_bytes = most * longest;
+    return reply_bytes + count * 5 * OP_REPLY_BYTES;
 }
 
 /* The cost of reading new entries. Writes in flight may set the group back, or put another stream
@@ -465,7 +465,7 @@ static void cost_again(const struct estimate *estimate, const struct op_context 
 {
     const struct stream *stream = &reading->stream;
     const struct stream_id after = stream_read_id(&reading->after);
-    uint64_t told = 0, count = 0;
+    uint64_t reply_bytes = 0, count = 0;
     struct range more = { 0, 0 };
 
     if (has_group &&
@@ -474,7 +474,7 @@ static void cost_again(const struct estimate *estimate, const struct op_context 
         const struct range owned = part_of(stream, STREAM_OWNED, consumer);
         const uint32_t from = pending_up_to(stream, STREAM_OWNED, consumer, &after);
         count = at_most(ctx, owned.from + owned.size - from);
-        told = reply_bytes_of_pending(stream, from, count, count);
+        reply_bytes = reply_bytes_of_pending(stream, from, count, count);
     }
     if (estimate->in_flight.pel_entries > 0) {
         const uint64_t end = collection_count(&stream->opened.elements);
@@ -485,7 +485,7 @@ static void cost_again(const struct estimate *estimate, const struct op_context 
         more.from = end - (news < more.size ? more.size : news < left ? news : left);
     }
     stream_cost_entries(estimate, stream, more);
-    estimate->cost->reply_bytes += told;
+    estimate->cost->reply_bytes += reply_bytes;
     touches(estimate);
 }
 
@@ -529,8 +529,8 @@ static void cost_claim_idle(const struct estimate *estimate, const struct stream
         const uint64_t from = pending_before(stream, STREAM_PENDING, group.number, &first);
         const uint64_t left = pending.from + pending.size - from;
         const uint64_t count = most < left / LOOKS ? most * LOOKS : left;
-        const uint64_t told = reply_bytes_of_pending(stream, from, count, most);
-        estimate->cost->reply_bytes += told;
+        const uint64_t reply_bytes = reply_bytes_of_pending(stream, from, count, most);
+        estimate->cost->reply_bytes += reply_bytes;
         estimate->cost->work = work_to_claim(estimate->op, stream, &group);
         if (claimed < count)
             claimed = most < count ? most : count;
@@ -545,7 +545,7 @@ static void xclaim_cost(const struct estimate *estimate)
     struct kv_argument arguments[4], argument;
     struct element entry;
     struct stream stream;
-    uint64_t told = 0;
+    uint64_t reply_bytes = 0;
     size_t at = 0;
 
     op_arguments(&ctx, arguments, 4);
@@ -559,11 +559,11 @@ static void xclaim_cost(const struct estimate *estimate)
         if (i < 4)
             continue;
         const struct stream_id id = stream_read_id(&argument);
-        if (!cost_is_too_long(estimate, told) && stream_find_entry(&stream, &id, &entry))
-            told += stream_entry_reply_bytes(&stream, &(struct stream_names){ 0 }, &entry);
+        if (!cost_is_too_long(estimate, reply_bytes) && stream_find_entry(&stream, &id, &entry))
+            reply_bytes += stream_entry_reply_bytes(&stream, &(struct stream_names){ 0 }, &entry);
         gives(estimate, 1);
     }
-    stream_cost_reply(estimate, told + estimate->op->arguments_size);
+    stream_cost_reply(estimate, reply_bytes + estimate->op->arguments_size);
 }
 
 static bool xreadgroup_is_valid(const struct kv_op *op)

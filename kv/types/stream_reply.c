@@ -80,7 +80,7 @@ static uint64_t reply_bytes_of(const struct estimate *estimate, const struct str
     struct stream_names names = { 0 };
     struct element entry;
     struct walk walk;
-    uint64_t told = 0;
+    uint64_t reply_bytes = 0;
 
     if (bytes <= SURELY_SHORT)
         return bytes * (1 + OP_REPLY_BYTES);
@@ -88,14 +88,14 @@ static uint64_t reply_bytes_of(const struct estimate *estimate, const struct str
         return bytes;
     collection_walk(&walk, &stream->opened.elements, (uint32_t)range.from, (uint32_t)range.size,
                     false);
-    while (!cost_is_too_long(estimate, told) && collection_next(&walk, &entry))
-        told += stream_entry_reply_bytes(stream, &names, &entry);
-    return told;
+    while (!cost_is_too_long(estimate, reply_bytes) && collection_next(&walk, &entry))
+        reply_bytes += stream_entry_reply_bytes(stream, &names, &entry);
+    return reply_bytes;
 }
 
-void stream_cost_reply(const struct estimate *estimate, uint64_t told)
+void stream_cost_reply(const struct estimate *estimate, uint64_t reply_bytes)
 {
-    estimate->cost->reply_bytes += told + cost_unknown(estimate) + HEADS_MIN;
+    estimate->cost->reply_bytes += reply_bytes + cost_unknown(estimate) + HEADS_MIN;
 }
 
 void stream_cost_entries(const struct estimate *estimate, const struct stream *stream,

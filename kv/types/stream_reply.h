@@ -8,7 +8,7 @@ uint64_t stream_bytes(const struct stream *stream, struct range range);
 /* These count a reply with so many bytes, or with these entries, plus what writes in flight may
  * add. Those writes may also shift the range. In a long stream, the entries that are returned
  * instead are assumed to be as long as these. */
-void stream_cost_reply(const struct estimate *estimate, uint64_t told);
+void stream_cost_reply(const struct estimate *estimate, uint64_t reply_bytes);
 void stream_cost_entries(const struct estimate *estimate, const struct stream *stream,
                          struct range wanted);
 

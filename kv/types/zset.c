@@ -365,9 +365,9 @@ static void zrangestore_cost(const struct estimate *estimate)
         members.count = range.size;
         members.bytes = cost_bytes_at(&source, range);
     } else {
-        const uint64_t told = range_reply_bytes(estimate, &estimate->second);
-        members.count = smaller(members.count, told / COST_ELEMENT_REPLY_BYTES);
-        members.bytes = smaller(members.bytes, told);
+        const uint64_t reply_bytes = range_reply_bytes(estimate, &estimate->second);
+        members.count = smaller(members.count, reply_bytes / COST_ELEMENT_REPLY_BYTES);
+        members.bytes = smaller(members.bytes, reply_bytes);
     }
     estimate->cost->work = work_to_build(members.count, members.bytes);
     cost_builds(estimate, &members, 1);

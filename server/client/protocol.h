@@ -58,7 +58,7 @@ enum step session_parse(struct client *client, const uint8_t *bytes, size_t size
 void session_put_reply(struct client *client, const struct reply *reply);
 /* Send the store's reply to an op, element by element, and end it. session_end_reply() returns false
  * unless the elements were exactly one reply, or none with `noreply`. */
-void session_put_element(struct client *client, const struct kv_reply *answer);
+void session_put_element(struct client *client, const struct kv_reply *element);
 bool session_end_reply(struct client *client, bool noreply);
 
 /* These make the automatic retries of client libraries safe (redis/retries.h), and ignore other

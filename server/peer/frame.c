@@ -145,12 +145,12 @@ static const struct field report_fields[] = {
     { BOOL, 114, offsetof(struct peer_report, diverged), 0 },
     { ZEROS, 115, 0, 5 },
 };
-static const struct field stream_fields[] = {
+static const struct field channel_fields[] = {
     { U32, 20, offsetof(struct peer_channel, size), 0 },
     { U64, 32, offsetof(struct peer_channel, number), 0 },
     { U64, 40, offsetof(struct peer_channel, position), 0 },
     { U64, 48, offsetof(struct peer_channel, taken), 0 },
-    { BOOL, 56, offsetof(struct peer_channel, answers), 0 },
+    { BOOL, 56, offsetof(struct peer_channel, is_reply), 0 },
     { ZEROS, 57, 0, 7 },
 };
 static const struct field summary_fields[] = {
@@ -221,7 +221,7 @@ static const struct form {
     [FRAME_ADDRESS] = FORM(FRAME_ADDRESS_SIZE, address_fields),
     [FRAME_PIECE] = LOADED(FRAME_PIECE_SIZE, piece_fields),
     [FRAME_REPORT] = FORM(FRAME_REPORT_SIZE, report_fields),
-    [FRAME_STREAM] = LOADED(FRAME_STREAM_SIZE, stream_fields),
+    [FRAME_CHANNEL] = LOADED(FRAME_CHANNEL_SIZE, channel_fields),
     [FRAME_SUMMARY] = FORM(FRAME_SUMMARY_SIZE, summary_fields),
     [FRAME_AUDIENCE] = LOADED(FRAME_AUDIENCE_SIZE, audience_fields),
     [FRAME_WAIT] = LOADED(FRAME_WAIT_SIZE, wait_fields),
@@ -387,10 +387,10 @@ static bool is_report(const struct peer_report *report)
            report->settled.index <= report->last.index && report->settled.term <= report->last.term;
 }
 
-static bool is_stream(const struct peer_channel *stream)
+static bool is_channel(const struct peer_channel *channel)
 {
-    return stream->size <= PEER_CHANNEL_BYTES_MAX &&
-           (stream->taken == 0 || !stream->answers || stream->size == 0);
+    return channel->size <= PEER_CHANNEL_BYTES_MAX &&
+           (channel->taken == 0 || !channel->is_reply || channel->size == 0);
 }
 
 /* The names of a question are its receiver's to check. */
@@ -491,9 +491,9 @@ static bool complete(const uint8_t *bytes, struct frame *frame)
         return is_piece(&frame->piece);
     case FRAME_REPORT:
         return is_report(&frame->report);
-    case FRAME_STREAM:
-        frame->stream.bytes = load;
-        return is_stream(&frame->stream);
+    case FRAME_CHANNEL:
+        frame->channel.bytes = load;
+        return is_channel(&frame->channel);
     case FRAME_AUDIENCE:
         frame->audience.bytes = load;
         return is_audience(&frame->audience);

@@ -112,14 +112,14 @@
  *     115    5     0
  *     120
  *
- *     32           stream (17; channel.h)
+ *     32           channel (17; channel.h)
  *     32     8     number, and the boot numbers of both nodes added (mod 2^64)
- *     40     8     position; in the last frame of answers: see receiver.h, else 0
- *     48     8     answers: 0, in the last frame the number of requests processed; requests: the
- *                  term in which the stream was opened
- *     56     1     answers
+ *     40     8     position; in the last frame of replies: see receiver.h, else 0
+ *     48     8     replies: 0, in the last frame the number of requests processed; requests: the
+ *                  term in which the channel was opened
+ *     56     1     is_reply
  *     57     7     0
- *     64     …     0 to 65536 bytes: requests, or answers; none: the last frame
+ *     64     …     0 to 65536 bytes: requests, or replies; none: the last frame
  *
  *     32           summary (18; summary.h)
  *     32     8     term
@@ -175,7 +175,7 @@
  *      that follows from prev, a term and a clock that do not fall, and the chain of the previous
  *      entry. (The node checks whether the first one fits its log.) Each block of a chunk has a
  *      right checksum. A part is not checked, since the frame that it belongs to is checked once it
- *      is complete. Nor is a stream, whose bytes come from a client, and go to one, without a
+ *      is complete. Nor is a channel, whose bytes come from a client, and go to one, without a
  *      checksum; nor an audience, which ends in an answer to a client.
  * The frame's checksum covers the size of the load, not its bytes: they have checksums of their
  * own, so that 4 MiB are summed only once.
@@ -232,7 +232,7 @@
 #define FRAME_ADDRESS_SIZE 48 /* without the host's name */
 #define FRAME_PIECE_SIZE 64
 #define FRAME_REPORT_SIZE 120
-#define FRAME_STREAM_SIZE 64
+#define FRAME_CHANNEL_SIZE 64
 #define FRAME_SUMMARY_SIZE 136
 #define FRAME_AUDIENCE_SIZE 48
 #define FRAME_WAIT_SIZE 72
@@ -265,7 +265,7 @@ enum frame_type {
     FRAME_ADDRESS,
     FRAME_PIECE = 15,
     FRAME_REPORT,
-    FRAME_STREAM,
+    FRAME_CHANNEL,
     FRAME_SUMMARY,
     FRAME_AUDIENCE,
     FRAME_WAIT,
@@ -318,7 +318,7 @@ struct frame {
         struct peer_address address;
         struct peer_piece piece;
         struct peer_report report;
-        struct peer_channel stream;
+        struct peer_channel channel;
         struct peer_summary summary;
         struct peer_numsub audience;
         struct peer_block wait;

@@ -6,13 +6,13 @@
 
 #include "server/peer/core.h"
 
-/* While entries are in flight, a stream is sent in pieces of at least this size. */
-#define STREAM_PIECE_MIN 1024u
+/* While entries are in flight, a channel is sent in pieces of at least this size. */
+#define CHANNEL_PIECE_MIN 1024u
 /* Smaller entries are copied, since that costs less than a separate part of the write. */
 #define LENT_BYTES_MIN (16u << 10)
 _Static_assert(RAFT_APPEND_ENTRIES_MAX <= LINK_LENT_MAX, "an append's entries can be lent");
 
-static frame_handler up_on_message, up_on_news, up_on_stream, up_on_wait, up_on_refusal,
+static frame_handler up_on_message, up_on_news, up_on_channel, up_on_wait, up_on_refusal,
     ignore_alive, refuse_frame;
 
 /* The handler for each frame, by the state of its link. A link that is not connected yet
@@ -36,7 +36,7 @@ static frame_handler *const frame_table[FRAME_TYPE_END][LINK_TABLE_STATES] = {
     [FRAME_ADDRESS]      = { refuse_stranger,   refuse_frame,        up_on_news    },
     [FRAME_PIECE]        = { refuse_stranger,   refuse_frame,        up_on_piece   },
     [FRAME_REPORT]       = { refuse_stranger,   refuse_frame,        up_on_news    },
-    [FRAME_STREAM]       = { refuse_stranger,   refuse_frame,        up_on_stream  },
+    [FRAME_CHANNEL]      = { refuse_stranger,   refuse_frame,        up_on_channel },
     [FRAME_SUMMARY]      = { refuse_stranger,   refuse_frame,        up_on_news    },
     [FRAME_AUDIENCE]     = { refuse_stranger,   refuse_frame,        up_on_news    },
     [FRAME_WAIT]         = { refuse_stranger,   refuse_frame,        up_on_wait    },
@@ -106,21 +106,21 @@ static bool up_on_news(struct peers *peers, struct link *link, const struct fram
     return true;
 }
 
-/* The base of the stream numbers between two processes. */
+/* The base of the channel numbers between two processes. */
 static uint64_t numbers_from(const struct peers *peers, const struct peer *peer)
 {
     return peers->boot + peer->boot;
 }
 
-static bool up_on_stream(struct peers *peers, struct link *link, const struct frame *frame)
+static bool up_on_channel(struct peers *peers, struct link *link, const struct frame *frame)
 {
     const struct peers_owner *owner = &peers->owner;
-    struct peer_channel stream = frame->stream;
+    struct peer_channel channel = frame->channel;
 
-    stream.number -= numbers_from(peers, link->peer);
-    bool is_ours = stream.number > 0 && stream.number <= PEER_CHANNEL_NUMBER_MAX;
+    channel.number -= numbers_from(peers, link->peer);
+    bool is_ours = channel.number > 0 && channel.number <= PEER_CHANNEL_NUMBER_MAX;
     if (is_ours && owner->on_channel != NULL) /* else it is from or for another process */
-        owner->on_channel(owner->context, frame->from, &stream);
+        owner->on_channel(owner->context, frame->from, &channel);
     return true;
 }
 
@@ -361,18 +361,18 @@ void peers_send_snapshot_reply(struct peers *peers, uint32_t id,
 
 size_t peers_channel_room(const struct peers *peers, uint32_t id)
 {
-    return peers_is_up(peers, id) ? peers_entries_room(peers, id, STREAM_PIECE_MIN) : 0;
+    return peers_is_up(peers, id) ? peers_entries_room(peers, id, CHANNEL_PIECE_MIN) : 0;
 }
 
-void peers_send_channel(struct peers *peers, uint32_t id, const struct peer_channel *stream)
+void peers_send_channel(struct peers *peers, uint32_t id, const struct peer_channel *channel)
 {
     if (!peers_is_up(peers, id))
         return;
     struct peer *peer = peers_find(peers, id);
-    struct peer_channel sent = *stream;
+    struct peer_channel sent = *channel;
 
     sent.number += numbers_from(peers, peer);
-    bulk_queue(peers, peer, FRAME_STREAM, &sent, stream->bytes, stream->size);
+    bulk_queue(peers, peer, FRAME_CHANNEL, &sent, channel->bytes, channel->size);
 }
 
 void peers_send_block(struct peers *peers, uint32_t id, const struct peer_block *wait)

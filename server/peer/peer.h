@@ -118,8 +118,8 @@ struct peers_owner {
     void (*on_summary)(void *context, uint32_t from, const struct peer_summary *summary);
     /* A question about subscribers, or an answer. NULL: ignored. */
     void (*on_audience)(void *context, uint32_t from, const struct peer_numsub *audience);
-    /* A piece of a stream. NULL: ignored. */
-    void (*on_channel)(void *context, uint32_t from, const struct peer_channel *stream);
+    /* A piece of a forward channel. NULL: ignored. */
+    void (*on_channel)(void *context, uint32_t from, const struct peer_channel *channel);
     /* About a client that waits. NULL: ignored. */
     void (*on_block)(void *context, uint32_t from, const struct peer_block *wait);
     /* `incarnation` is that of its data directory: a different one means that the directory was
@@ -163,14 +163,14 @@ void peers_recheck_links(struct peers *peers);
  * of the next peers_turn(), its link is dropped, if there is one, and made anew. */
 void peers_reconnect(struct peers *peers, uint32_t id);
 
-/* How many bytes of a stream may go to node `id` now without delaying heartbeats. 0: none now. */
+/* How many bytes of a channel may go to node `id` now without delaying heartbeats. 0: none now. */
 size_t peers_channel_room(const struct peers *peers, uint32_t id);
 /* Queues a piece; its bytes are copied. It must fit in that room, except for the last frame, which
  * always fits. */
-void peers_send_channel(struct peers *peers, uint32_t id, const struct peer_channel *stream);
+void peers_send_channel(struct peers *peers, uint32_t id, const struct peer_channel *channel);
 /* Queues a message about a client that waits; its bytes are copied. It must fit in that room, too. */
 void peers_send_block(struct peers *peers, uint32_t id, const struct peer_block *wait);
-/* The number on the wire of a stream to or from node `id`, which may be this node: the same for both
+/* The number on the wire of a channel to or from node `id`, which may be this node: the same for both
  * processes, and never used again in that direction. */
 uint64_t peers_channel_identity(struct peers *peers, uint32_t id, uint64_t number);
 /* Whether a node to link with ran the previous release when it was linked last. */

@@ -87,9 +87,9 @@ static size_t encode(uint8_t *bytes, const struct frame *frame, const struct ent
     case FRAME_WAIT:
         return add_load(bytes, frame_encode(FRAME_WAIT, bytes, from, to, &frame->wait),
                         frame->wait.bytes, frame->wait.size);
-    case FRAME_STREAM:
-        return add_load(bytes, frame_encode(FRAME_STREAM, bytes, from, to, &frame->stream),
-                        frame->stream.bytes, frame->stream.size);
+    case FRAME_CHANNEL:
+        return add_load(bytes, frame_encode(FRAME_CHANNEL, bytes, from, to, &frame->channel),
+                        frame->channel.bytes, frame->channel.size);
     default:
         return encode_message(bytes, frame, entries);
     }
@@ -279,9 +279,9 @@ static void mend_report(uint8_t *bytes)
 }
 
 /* The last frame of answers, or any other. */
-static void mend_stream(uint8_t *bytes, size_t size)
+static void mend_channel(uint8_t *bytes, size_t size)
 {
-    uint32_t load = (uint32_t)((size - FRAME_STREAM_SIZE) % (PEER_CHANNEL_BYTES_MAX + 1));
+    uint32_t load = (uint32_t)((size - FRAME_CHANNEL_SIZE) % (PEER_CHANNEL_BYTES_MAX + 1));
 
     bytes[56] &= 1;
     memset(bytes + 57, 0, 7);
@@ -378,8 +378,8 @@ static void mend(uint8_t *bytes, size_t size)
         mend_address(bytes, body_end - FRAME_ADDRESS_SIZE);
     if (type == FRAME_REPORT)
         mend_report(bytes);
-    if (type == FRAME_STREAM)
-        mend_stream(bytes, size);
+    if (type == FRAME_CHANNEL)
+        mend_channel(bytes, size);
     if (type == FRAME_AUDIENCE)
         mend_audience(bytes, size);
     if (type == FRAME_SUMMARY)

@@ -284,7 +284,7 @@ END_TEST
 int main(void)
 {
     Suite *suite = suite_create("forward_codec");
-    TCase *tcase = tcase_create("relay");
+    TCase *tcase = tcase_create("forward_codec");
 
     tcase_add_loop_test(tcase, a_request_arrives_wherever_it_is_cut, 0, REQUEST_COUNT);
     tcase_add_test(tcase, the_longest_value_arrives);

@@ -441,29 +441,29 @@ static void make_report_of_nothing(struct sample *sample)
     sample->size = frame_encode(FRAME_REPORT, sample->bytes, 3, 1, &report);
 }
 
-static void make_stream(struct sample *sample, const struct peer_channel *stream)
+static void make_channel(struct sample *sample, const struct peer_channel *channel)
 {
-    size_t body = frame_encode(FRAME_STREAM, sample->bytes, 1, 3, stream);
-    memset(sample->bytes + body, 0x2a, stream->size);
-    sample->size = body + stream->size;
+    size_t body = frame_encode(FRAME_CHANNEL, sample->bytes, 1, 3, channel);
+    memset(sample->bytes + body, 0x2a, channel->size);
+    sample->size = body + channel->size;
 }
 
 static void make_requests(struct sample *sample)
 {
-    make_stream(sample, &(struct peer_channel){ .number = UINT64_MAX, .term = 9, .size = 1 });
+    make_channel(sample, &(struct peer_channel){ .number = UINT64_MAX, .term = 9, .size = 1 });
 }
 
 static void make_answers(struct sample *sample)
 {
-    make_stream(sample, &(struct peer_channel){ .number = 0x1122334455667788u,
-                                                .position = 0xfedcba9876543210u,
-                                                .answers = true,
-                                                .size = PEER_CHANNEL_BYTES_MAX });
+    make_channel(sample, &(struct peer_channel){ .number = 0x1122334455667788u,
+                                                 .position = 0xfedcba9876543210u,
+                                                 .is_reply = true,
+                                                 .size = PEER_CHANNEL_BYTES_MAX });
 }
 
 static void make_last_answer(struct sample *sample)
 {
-    make_stream(sample, &(struct peer_channel){ .number = 7, .taken = 300, .answers = true });
+    make_channel(sample, &(struct peer_channel){ .number = 7, .taken = 300, .is_reply = true });
 }
 
 static const struct {
@@ -505,9 +505,9 @@ static const struct {
     { "wait", make_wait, FRAME_WAIT },
     { "end of a wait", make_wait_ended, FRAME_WAIT },
     { "report of an empty log", make_report_of_nothing, FRAME_REPORT },
-    { "requests", make_requests, FRAME_STREAM },
-    { "answers", make_answers, FRAME_STREAM },
-    { "the last answer", make_last_answer, FRAME_STREAM },
+    { "requests", make_requests, FRAME_CHANNEL },
+    { "answers", make_answers, FRAME_CHANNEL },
+    { "the last answer", make_last_answer, FRAME_CHANNEL },
 };
 #define KIND_COUNT ((int)(sizeof kinds / sizeof kinds[0]))
 
@@ -586,10 +586,10 @@ static size_t encode_again(uint8_t *bytes)
     case FRAME_WAIT:
         return add_load(bytes, frame_encode(FRAME_WAIT, bytes, frame.from, frame.to, &frame.wait),
                         frame.wait.bytes, frame.wait.size);
-    case FRAME_STREAM:
+    case FRAME_CHANNEL:
         return add_load(bytes,
-                        frame_encode(FRAME_STREAM, bytes, frame.from, frame.to, &frame.stream),
-                        frame.stream.bytes, frame.stream.size);
+                        frame_encode(FRAME_CHANNEL, bytes, frame.from, frame.to, &frame.channel),
+                        frame.channel.bytes, frame.channel.size);
     default:
         return encode_message_again(bytes);
     }
@@ -658,7 +658,7 @@ START_TEST(a_changed_byte_is_never_read_as_a_frame)
     kinds[_i].make(&sample);
     size_t end = kinds[_i].type == FRAME_PART       ? FRAME_PART_SIZE
                  : kinds[_i].type == FRAME_PIECE    ? FRAME_PIECE_SIZE
-                 : kinds[_i].type == FRAME_STREAM   ? FRAME_STREAM_SIZE
+                 : kinds[_i].type == FRAME_CHANNEL  ? FRAME_CHANNEL_SIZE
                  : kinds[_i].type == FRAME_AUDIENCE ? FRAME_AUDIENCE_SIZE
                  : kinds[_i].type == FRAME_WAIT     ? FRAME_WAIT_SIZE
                                                     : sample.size;

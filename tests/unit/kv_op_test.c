@@ -873,7 +873,7 @@ END_TEST
 
 int main(void)
 {
-    TCase *tc = tcase_create("call");
+    TCase *tc = tcase_create("op");
     tcase_add_loop_test(tc, calls_are_answered_as_redis_does, 0, CASES);
     tcase_add_test(tc, the_layout_is_the_documented_one);
     tcase_add_test(tc, what_is_published_is_told_when_it_is_applied);
@@ -887,7 +887,7 @@ int main(void)
     tcase_add_loop_test(tc, a_key_whose_time_is_over_is_met_by_all_that_name_it, 0,
                         (int)(sizeof ended / sizeof ended[0]));
 
-    Suite *suite = suite_create("kv_call");
+    Suite *suite = suite_create("kv_op");
     suite_add_tcase(suite, tc);
     SRunner *runner = srunner_create(suite);
     srunner_run_all(runner, CK_ENV);

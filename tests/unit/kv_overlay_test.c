@@ -276,7 +276,7 @@ END_TEST
 
 int main(void)
 {
-    TCase *tc = tcase_create("draft");
+    TCase *tc = tcase_create("overlay");
     tcase_set_timeout(tc, 120);
     tcase_add_loop_test(tc, a_draft_tells_what_will_be, 0, (int)(3 / test_stride()) + 1);
     tcase_add_test(tc, all_keys_are_found_as_they_are_by_then);
@@ -285,7 +285,7 @@ int main(void)
     tcase_add_test(tc, large_values_are_not_copied);
     tcase_add_test(tc, the_end_gives_all_back_in_steps);
 
-    Suite *suite = suite_create("kv_draft");
+    Suite *suite = suite_create("kv_overlay");
     suite_add_tcase(suite, tc);
     SRunner *runner = srunner_create(suite);
     srunner_run_all(runner, CK_ENV);

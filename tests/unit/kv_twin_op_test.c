@@ -253,7 +253,7 @@ END_TEST
 
 int main(void)
 {
-    TCase *tc = tcase_create("twin_call");
+    TCase *tc = tcase_create("twin_op");
     tcase_set_timeout(tc, 120);
     tcase_add_loop_test(tc, calls_do_what_the_naive_twin_does, 0, (int)(7 / test_stride()) + 1);
 

@@ -1,4 +1,4 @@
-/* The words of commands, and the calls that come of them (server/client/redis/syntax.h). */
+/* The words of commands, and the ops that come of them (server/client/redis/syntax.h). */
 #include <check.h>
 #include <inttypes.h>
 #include <stdio.h>

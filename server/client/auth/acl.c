@@ -26,10 +26,10 @@ const struct acl acl_of_nobody = { .hash = ACL_HASH_NOBODY, .needs_password = tr
 
 /* -- Words ------------------------------------------------------------------------------------- */
 
-const char *acl_next_rule(const struct acl *rights, const char *kinds, uint32_t *at)
+const char *acl_next_rule(const struct acl *acl, const char *kinds, uint32_t *at)
 {
-    while (*at < rights->size) {
-        const char *word = rights->words + *at;
+    while (*at < acl->size) {
+        const char *word = acl->words + *at;
         *at += (uint32_t)strlen(word) + 1;
         if (strchr(kinds, *word) != NULL)
             return word;
@@ -37,12 +37,12 @@ const char *acl_next_rule(const struct acl *rights, const char *kinds, uint32_t 
     return NULL;
 }
 
-static bool has_word(const struct acl *rights, const char *wanted)
+static bool has_word(const struct acl *acl, const char *wanted)
 {
     const char *word;
     uint32_t at = 0;
 
-    while ((word = acl_next_rule(rights, (char[]){ *wanted, '\0' }, &at)) != NULL)
+    while ((word = acl_next_rule(acl, (char[]){ *wanted, '\0' }, &at)) != NULL)
         if (strcmp(word, wanted) == 0)
             return true;
     return false;
@@ -58,12 +58,12 @@ static uint32_t access_of(const char *word, const char **pattern)
 }
 
 /* What all words with this very pattern allow together: "%R~a* %W~a*" is "~a*". */
-static uint32_t access_to(const struct acl *rights, const char *wanted)
+static uint32_t access_to(const struct acl *acl, const char *wanted)
 {
     const char *word, *pattern;
     uint32_t at = 0, access = 0;
 
-    while ((word = acl_next_rule(rights, "~%", &at)) != NULL) {
+    while ((word = acl_next_rule(acl, "~%", &at)) != NULL) {
         const uint32_t allowed = access_of(word, &pattern);
         if (strcmp(pattern, wanted) == 0)
             access |= allowed;
@@ -90,32 +90,32 @@ static bool is_about(const char *rule, const struct command *command,
 }
 
 /* `first`: the argument after the command's name; or NULL. */
-static bool may_run(const struct acl *rights, const struct command *command,
+static bool may_run(const struct acl *acl, const struct command *command,
                     const struct kv_argument *first)
 {
     bool is_allowed = false;
     const char *rule;
     uint32_t at = 0;
 
-    while ((rule = acl_next_rule(rights, "+-", &at)) != NULL)
+    while ((rule = acl_next_rule(acl, "+-", &at)) != NULL)
         if (is_about(rule, command, first))
             is_allowed = *rule == '+';
     return is_allowed;
 }
 
-static bool depends_on_argument(const struct acl *rights, const struct command *command)
+static bool depends_on_argument(const struct acl *acl, const struct command *command)
 {
     const size_t size = strlen(command->name);
     const char *rule;
     uint32_t at = 0;
 
-    while ((rule = acl_next_rule(rights, "+-", &at)) != NULL)
+    while ((rule = acl_next_rule(acl, "+-", &at)) != NULL)
         if (strncmp(rule + 1, command->name, size) == 0 && rule[1 + size] == '|')
             return true;
     return command_has_subcommands(command->name);
 }
 
-static void look_up_commands(struct acl *rights)
+static void look_up_commands(struct acl *acl)
 {
     /* Stands for what the text protocol alone has: member, transfer, snapshot. */
     static const struct command operating = {
@@ -125,14 +125,14 @@ static void look_up_commands(struct acl *rights)
 
     for (size_t i = 0; command_at(i) != NULL; i++) {
         assert(i < ACL_COMMANDS_MAX);
-        if (may_run(rights, command_at(i), NULL))
-            rights->allowed[i / 64] |= UINT64_C(1) << i % 64;
-        if (depends_on_argument(rights, command_at(i)))
-            rights->by_argument[i / 64] |= UINT64_C(1) << i % 64;
+        if (may_run(acl, command_at(i), NULL))
+            acl->allowed[i / 64] |= UINT64_C(1) << i % 64;
+        if (depends_on_argument(acl, command_at(i)))
+            acl->by_argument[i / 64] |= UINT64_C(1) << i % 64;
     }
-    rights->may_operate = may_run(rights, &operating, NULL);
-    rights->may_all = has_word(rights, "~*") && has_word(rights, "&*") &&
-                      has_word(rights, "+@all") && acl_next_rule(rights, "-", &at) == NULL;
+    acl->may_operate = may_run(acl, &operating, NULL);
+    acl->may_all = has_word(acl, "~*") && has_word(acl, "&*") && has_word(acl, "+@all") &&
+                   acl_next_rule(acl, "-", &at) == NULL;
 }
 
 /* -- Whether a change takes anything away ------------------------------------------------------ */
@@ -208,12 +208,12 @@ static void inherit_marks(struct acl *now, const struct acl *before)
             now->earlier[now->earlier_count++] = before->earlier[i];
 }
 
-bool acl_includes(const struct acl *rights, uint32_t mark)
+bool acl_includes(const struct acl *acl, uint32_t mark)
 {
-    for (uint32_t i = 0; i < rights->earlier_count; i++)
-        if (rights->earlier[i] == mark)
+    for (uint32_t i = 0; i < acl->earlier_count; i++)
+        if (acl->earlier[i] == mark)
             return true;
-    return rights->hash == mark;
+    return acl->hash == mark;
 }
 
 /* -- Users ------------------------------------------------------------------------------------- */
@@ -221,19 +221,19 @@ bool acl_includes(const struct acl *rights, uint32_t mark)
 /* Takes about 0.1 ms, since it looks at each command. */
 static struct acl *read_user(const struct kv_user *user, uint32_t mark)
 {
-    struct acl *rights = calloc(1, sizeof *rights + user->rules.size);
+    struct acl *acl = calloc(1, sizeof *acl + user->rules.size);
 
-    if (rights == NULL)
+    if (acl == NULL)
         abort();
-    memcpy(rights->name, user->name.bytes, user->name.size);
-    rights->hash = mark;
-    rights->size = user->rules.size;
-    for (uint32_t i = 0; i < rights->size; i++)
-        rights->words[i] = user->rules.bytes[i] == ' ' ? '\0' : (char)user->rules.bytes[i];
-    rights->is_on = has_word(rights, "on");
-    rights->needs_password = !has_word(rights, "nopass");
-    look_up_commands(rights);
-    return rights;
+    memcpy(acl->name, user->name.bytes, user->name.size);
+    acl->hash = mark;
+    acl->size = user->rules.size;
+    for (uint32_t i = 0; i < acl->size; i++)
+        acl->words[i] = user->rules.bytes[i] == ' ' ? '\0' : (char)user->rules.bytes[i];
+    acl->is_on = has_word(acl, "on");
+    acl->needs_password = !has_word(acl, "nopass");
+    look_up_commands(acl);
+    return acl;
 }
 
 static int by_name(const void *left, const void *right)
@@ -278,7 +278,7 @@ static void add_user(void *context, const struct kv_user *user)
     const struct load *load = context;
     struct users *users = load->users;
     const uint32_t mark = (uint32_t)(1 + user->version % (ACL_HASH_NOBODY - 1));
-    struct acl *before = users_find(load->before, &user->name), *rights = before;
+    struct acl *before = users_find(load->before, &user->name), *acl = before;
     struct acl **all = realloc(users->all, (users->count + 1) * sizeof *all);
 
     if (all == NULL)
@@ -286,12 +286,12 @@ static void add_user(void *context, const struct kv_user *user)
     if (before != NULL && before->hash == mark) {
         before->is_kept = true;
     } else {
-        rights = read_user(user, mark);
+        acl = read_user(user, mark);
         if (before != NULL || acl_is_default_user(&user->name))
-            inherit_marks(rights, before);
+            inherit_marks(acl, before);
     }
     users->all = all;
-    users->all[users->count++] = rights;
+    users->all[users->count++] = acl;
 }
 
 void users_load(struct users *users, const struct kv *kv, const struct users *before)
@@ -319,24 +319,24 @@ void users_release(struct users *users)
     *users = (struct users){ 0 };
 }
 
-bool users_have(const struct users *users, uint64_t mark, const struct acl **rights)
+bool users_have(const struct users *users, uint64_t mark, const struct acl **acl)
 {
     const uint32_t of_user = (uint32_t)mark, proof = (uint32_t)(mark >> 32);
 
-    *rights = NULL;
+    *acl = NULL;
     if (of_user == ACL_HASH_FILE)
         return true;
     if (of_user == ACL_HASH_OPEN && users->fallback == NULL)
         return users_let_in(users, NULL, proof);
-    for (uint32_t i = 0; i < users->count && *rights == NULL; i++)
+    for (uint32_t i = 0; i < users->count && *acl == NULL; i++)
         if (users->all[i]->hash == of_user)
-            *rights = users->all[i];
-    if (*rights != NULL) /* the client's node has looked at the proof */
-        return (*rights)->is_on;
-    for (uint32_t i = 0; i < users->count && *rights == NULL; i++)
+            *acl = users->all[i];
+    if (*acl != NULL) /* the client's node has looked at the proof */
+        return (*acl)->is_on;
+    for (uint32_t i = 0; i < users->count && *acl == NULL; i++)
         if (acl_includes(users->all[i], of_user))
-            *rights = users->all[i];
-    return *rights != NULL && users_let_in(users, *rights, proof);
+            *acl = users->all[i];
+    return *acl != NULL && users_let_in(users, *acl, proof);
 }
 
 static uint32_t proof_of(const char *hash)
@@ -348,37 +348,37 @@ static uint32_t proof_of(const char *hash)
     return proof < ACL_PROOF_HASH_MIN ? ACL_PROOF_HASH_MIN : proof;
 }
 
-bool acl_accepts_password(const struct acl *rights, const struct kv_argument *password,
+bool acl_accepts_password(const struct acl *acl, const struct kv_argument *password,
                           uint32_t *proof)
 {
     char given[SHA256_TEXT_SIZE + 2] = "#";
-    bool is_right = !rights->needs_password;
+    bool is_right = !acl->needs_password;
     const char *word;
     uint32_t at = 0;
 
     sha256_text(password->bytes, password->size, given + 1);
-    while ((word = acl_next_rule(rights, "#", &at)) != NULL) {
+    while ((word = acl_next_rule(acl, "#", &at)) != NULL) {
         uint8_t differs = 0;
         for (size_t i = 0; i <= SHA256_TEXT_SIZE; i++) /* takes equally long for all */
             differs |= (uint8_t)(word[i] ^ given[i]);
         is_right |= differs == 0;
     }
     *proof = proof_of(given + 1);
-    return is_right && rights->is_on;
+    return is_right && acl->is_on;
 }
 
-bool users_let_in(const struct users *users, const struct acl *rights, uint32_t proof)
+bool users_let_in(const struct users *users, const struct acl *acl, uint32_t proof)
 {
     const char *word;
     uint32_t at = 0;
 
     if (proof == ACL_PROOF_GUEST)
         return users->count == 0;
-    if (rights == NULL)
+    if (acl == NULL)
         return true;
-    if (!rights->is_on || !rights->needs_password || proof == ACL_PROOF_CERTIFICATE)
-        return rights->is_on;
-    while ((word = acl_next_rule(rights, "#", &at)) != NULL)
+    if (!acl->is_on || !acl->needs_password || proof == ACL_PROOF_CERTIFICATE)
+        return acl->is_on;
+    while ((word = acl_next_rule(acl, "#", &at)) != NULL)
         if (proof_of(word + 1) == proof)
             return true;
     return false;
@@ -390,15 +390,15 @@ const char *acl_check_command(const struct command *command, const struct comman
                               struct command_scratch *scratch)
 {
     static const char front[] = "NOPERM this user has no permissions to run the '";
-    const struct acl *rights = input->rights;
+    const struct acl *acl = input->rights;
 
-    if (rights == NULL || rights->may_all || (command->flags & COMMAND_NO_AUTH) != 0)
+    if (acl == NULL || acl->may_all || (command->flags & COMMAND_NO_AUTH) != 0)
         return NULL;
     const size_t i = command_number(command);
     const uint64_t bit = UINT64_C(1) << i % 64;
-    if ((rights->by_argument[i / 64] & bit) != 0 && input->count > 1
-            ? may_run(rights, command, &input->arguments[1])
-            : (rights->allowed[i / 64] & bit) != 0)
+    if ((acl->by_argument[i / 64] & bit) != 0 && input->count > 1
+            ? may_run(acl, command, &input->arguments[1])
+            : (acl->allowed[i / 64] & bit) != 0)
         return NULL;
     const struct kv_argument word = input->count > 1 && command_has_subcommands(command->name)
                                         ? input->arguments[1]
@@ -412,18 +412,18 @@ const char *acl_check_command(const struct command *command, const struct comman
     return scratch->error;
 }
 
-static bool may_run_named(const struct acl *rights, const char *name)
+static bool may_run_named(const struct acl *acl, const char *name)
 {
     const struct kv_argument argument = { (const uint8_t *)name, (uint32_t)strlen(name) };
     const size_t i = command_number(command_find(&argument));
 
-    return (rights->allowed[i / 64] >> i % 64 & 1) != 0;
+    return (acl->allowed[i / 64] >> i % 64 & 1) != 0;
 }
 
-bool acl_may_monitor(const struct acl *rights)
+bool acl_may_monitor(const struct acl *acl)
 {
-    return rights == NULL || rights->may_all || rights->may_operate ||
-           may_run_named(rights, "info") || may_run_named(rights, "raftkv.status");
+    return acl == NULL || acl->may_all || acl->may_operate || may_run_named(acl, "info") ||
+           may_run_named(acl, "raftkv.status");
 }
 
 /* -- Keys and channels ------------------------------------------------------------------------- */
@@ -436,38 +436,38 @@ static bool fits(const char *pattern, const struct kv_argument *text)
 }
 
 /* As in Redis, one pattern must allow all of `access`. 0: any will do. */
-static bool may_touch(const struct acl *rights, const struct kv_argument *key, uint32_t access)
+static bool may_touch(const struct acl *acl, const struct kv_argument *key, uint32_t access)
 {
     const char *word, *pattern;
     uint32_t at = 0;
 
-    while ((word = acl_next_rule(rights, "~%", &at)) != NULL) {
+    while ((word = acl_next_rule(acl, "~%", &at)) != NULL) {
         const uint32_t lacking = access & ~access_of(word, &pattern);
         if ((lacking != access || access == 0) && fits(pattern, key) &&
-            (lacking == 0 || (access_to(rights, pattern) & lacking) != 0))
+            (lacking == 0 || (access_to(acl, pattern) & lacking) != 0))
             return true;
     }
     return false;
 }
 
-static bool may_read_all(const struct acl *rights)
+static bool may_read_all(const struct acl *acl)
 {
-    return (access_to(rights, "*") & OP_READS) != 0;
+    return (access_to(acl, "*") & OP_READS) != 0;
 }
 
-bool acl_may_read(const struct acl *rights, const struct kv_argument *key)
+bool acl_may_read(const struct acl *acl, const struct kv_argument *key)
 {
-    return rights == NULL || rights->may_all || may_touch(rights, key, OP_READS);
+    return acl == NULL || acl->may_all || may_touch(acl, key, OP_READS);
 }
 
-bool acl_may_subscribe(const struct acl *rights, const struct kv_argument *channel, bool is_pattern)
+bool acl_may_subscribe(const struct acl *acl, const struct kv_argument *channel, bool is_pattern)
 {
     const char *word;
     uint32_t at = 0;
 
-    if (rights == NULL || rights->may_all)
+    if (acl == NULL || acl->may_all)
         return true;
-    while ((word = acl_next_rule(rights, "&", &at)) != NULL)
+    while ((word = acl_next_rule(acl, "&", &at)) != NULL)
         if (strcmp(word, "&*") == 0 ||
             (is_pattern ? strlen(word + 1) == channel->size &&
                               memcmp(word + 1, channel->bytes, channel->size) == 0
@@ -486,7 +486,7 @@ static uint32_t access_by(const struct kv_op *op, uint32_t i)
 }
 
 /* EVAL: the source, then as many keys as the first number says. */
-static bool may_run_on_keys(const struct acl *rights, const struct kv_op *script,
+static bool may_run_on_keys(const struct acl *acl, const struct kv_op *script,
                             struct kv_argument *key, struct steps *steps)
 {
     const uint32_t access = (script->options & SCRIPT_READS_ONLY) != 0 ? OP_READS : OP_UPDATES;
@@ -494,15 +494,15 @@ static bool may_run_on_keys(const struct acl *rights, const struct kv_op *script
 
     (void)kv_op_next(script, &offset, key);
     for (int64_t i = 0; i < script->numbers[0] && kv_op_next(script, &offset, key); i++) {
-        (void)steps_piece(steps, key->size + rights->size);
-        if (!may_touch(rights, key, access))
+        (void)steps_piece(steps, key->size + acl->size);
+        if (!may_touch(acl, key, access))
             return false;
     }
     return true;
 }
 
 /* SCAN and KEYS: behind the client's pattern come those of the user (kv/op/op.h). */
-static const char *narrow(const struct acl *rights, struct command_scratch *scratch,
+static const char *narrow(const struct acl *acl, struct command_scratch *scratch,
                           struct request *request)
 {
     static const struct kv_argument any = { (const uint8_t *)"*", 1 };
@@ -512,7 +512,7 @@ static const char *narrow(const struct acl *rights, struct command_scratch *scra
 
     if (scratch->op.count == 0)
         command_add(scratch, &any);
-    while ((word = acl_next_rule(rights, "~%", &at)) != NULL) {
+    while ((word = acl_next_rule(acl, "~%", &at)) != NULL) {
         if ((access_of(word, &pattern) & OP_READS) == 0)
             continue;
         command_add(scratch,
@@ -524,39 +524,39 @@ static const char *narrow(const struct acl *rights, struct command_scratch *scra
     return op_make(scratch, request);
 }
 
-const char *acl_check_op(const struct acl *rights, const struct command *command,
+const char *acl_check_op(const struct acl *acl, const struct command *command,
                          struct command_scratch *scratch, struct request *request)
 {
     const struct kv_op *op = &request->op;
     struct kv_argument *argument = &scratch->denied;
     size_t offset = 0;
 
-    if (rights == NULL || rights->may_all || request->type == REQUEST_SCRIPTS)
+    if (acl == NULL || acl->may_all || request->type == REQUEST_SCRIPTS)
         return NULL;
     *argument = (struct kv_argument){ (const uint8_t *)"*", 1 };
     if (request->type == REQUEST_SCRIPT)
-        return may_run_on_keys(rights, op, argument, scratch->steps) ? NULL : no_key;
+        return may_run_on_keys(acl, op, argument, scratch->steps) ? NULL : no_key;
     const uint32_t needed = kv_op_def(op->opcode)->acl[0];
     if (needed == OP_ON_CHANNEL) {
         (void)kv_op_next(op, &offset, argument);
-        return acl_may_subscribe(rights, argument, false) ? NULL : acl_no_channel;
+        return acl_may_subscribe(acl, argument, false) ? NULL : acl_no_channel;
     }
     if ((needed & OP_ON_ALL_KEYS) != 0)
-        return (needed & OP_UPDATES & ~access_to(rights, "*")) == 0 ? NULL : no_key;
+        return (needed & OP_UPDATES & ~access_to(acl, "*")) == 0 ? NULL : no_key;
     if (needed == OP_LISTS_KEYS)
-        return may_read_all(rights) ? NULL : narrow(rights, scratch, request);
+        return may_read_all(acl) ? NULL : narrow(acl, scratch, request);
     for (uint32_t i = 0; kv_op_next(op, &offset, argument); i++) {
-        (void)steps_piece(scratch->steps, argument->size + rights->size);
+        (void)steps_piece(scratch->steps, argument->size + acl->size);
         if (kv_op_has_key_at(op, i) &&
-            (!may_touch(rights, argument, access_by(op, i) | command->acl_access) ||
-             (kv_is_changes(argument) && !may_read_all(rights)))) /* it names all keys */
+            (!may_touch(acl, argument, access_by(op, i) | command->acl_access) ||
+             (kv_is_changes(argument) && !may_read_all(acl)))) /* it names all keys */
             return no_key;
     }
     return NULL;
 }
 
 /* The command of Redis that an op of the text protocol stands for. */
-static const char *name_of_call(enum kv_opcode opcode)
+static const char *command_name_of(enum kv_opcode opcode)
 {
     if (opcode == KV_OP_CAS)
         return "raftkv.cas";
@@ -564,40 +564,37 @@ static const char *name_of_call(enum kv_opcode opcode)
 }
 
 /* NULL, or the command that the user may not run. */
-static const char *find_denied(const struct acl *rights, const struct request *request)
+static const char *find_denied(const struct acl *acl, const struct request *request)
 {
     switch (request->type) {
     case REQUEST_OP: {
-        const char *name = name_of_call(request->op.opcode);
-        return may_run_named(rights, name) ? NULL : name;
+        const char *name = command_name_of(request->op.opcode);
+        return may_run_named(acl, name) ? NULL : name;
     }
     case REQUEST_VERSION: /* HELLO tells as much */
         return NULL;
     case REQUEST_STATUS:
-        return acl_may_monitor(rights) ? NULL : "status";
+        return acl_may_monitor(acl) ? NULL : "status";
     case REQUEST_MEMBERS:
-        return acl_may_monitor(rights) || may_run_named(rights, "role") ||
-                       may_run_named(rights, "sentinel")
+        return acl_may_monitor(acl) || may_run_named(acl, "role") || may_run_named(acl, "sentinel")
                    ? NULL
                    : "members";
     case REQUEST_SNAPSHOT:
     case REQUEST_SNAPSHOT_SAVE:
-        return rights->may_operate ? NULL : "snapshot";
+        return acl->may_operate ? NULL : "snapshot";
     default:
-        return rights->may_operate                 ? NULL
-               : request->type == REQUEST_TRANSFER ? "transfer"
-                                                   : "member";
+        return acl->may_operate ? NULL : request->type == REQUEST_TRANSFER ? "transfer" : "member";
     }
 }
 
-const char *acl_check_text(const struct acl *rights, const struct request *request,
+const char *acl_check_text(const struct acl *acl, const struct request *request,
                            struct kv_argument *denied)
 {
     size_t offset = 0;
 
-    if (rights == NULL || rights->may_all)
+    if (acl == NULL || acl->may_all)
         return NULL;
-    const char *name = find_denied(rights, request);
+    const char *name = find_denied(acl, request);
     if (name != NULL) {
         *denied = (struct kv_argument){ (const uint8_t *)name, (uint32_t)strlen(name) };
         return "this user may not run this command";
@@ -605,7 +602,7 @@ const char *acl_check_text(const struct acl *rights, const struct request *reque
     if (request->type != REQUEST_OP)
         return NULL;
     (void)kv_op_next(&request->op, &offset, denied);
-    return may_touch(rights, denied, access_by(&request->op, 0)) ? NULL : no_text_key;
+    return may_touch(acl, denied, access_by(&request->op, 0)) ? NULL : no_text_key;
 }
 
 const char *acl_denial_reason(const char *error)

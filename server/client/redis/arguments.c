@@ -190,7 +190,7 @@ const char *op_make_script(struct command_scratch *scratch, enum request_type ty
     return NULL;
 }
 
-static bool is_proper(const struct command_scratch *scratch)
+static bool is_valid(const struct command_scratch *scratch)
 {
     if (scratch->op.arguments_size < KV_BREATH_BYTES)
         return kv_op_is_valid(&scratch->op);
@@ -202,7 +202,7 @@ const char *op_make(struct command_scratch *scratch, struct request *request)
 {
     const char *error = op_make_script(scratch, REQUEST_OP, request);
 
-    if (error == NULL && kv_record_type_of(&scratch->op) == KV_RECORD_OP && !is_proper(scratch))
+    if (error == NULL && kv_record_type_of(&scratch->op) == KV_RECORD_OP && !is_valid(scratch))
         return "ERR not offered with these arguments"; /* it would stop every node */
     return error;
 }

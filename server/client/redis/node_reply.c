@@ -53,36 +53,37 @@ static void note_limit(const struct client *client, enum kv_error error)
 }
 
 /* How many nested elements this one announces. */
-static uint64_t parts_of(const struct kv_reply *answer)
+static uint64_t parts_of(const struct kv_reply *element)
 {
-    switch (answer->type) {
+    switch (element->type) {
     case KV_REPLY_MAP:
-        return 2 * (uint64_t)answer->number;
+        return 2 * (uint64_t)element->number;
     case KV_REPLY_ARRAY:
     case KV_REPLY_PAIRS:
     case KV_REPLY_PAIR:
     case KV_REPLY_STREAMS:
     case KV_REPLY_STREAM:
-        return (uint64_t)answer->number;
+        return (uint64_t)element->number;
     default:
         return 0;
     }
 }
 
-void session_put_element(struct client *client, const struct kv_reply *answer)
+void session_put_element(struct client *client, const struct kv_reply *element)
 {
     struct kv_reply counted;
 
-    client->session->reply_balance += 1 - parts_of(answer);
-    if (answer->type == KV_REPLY_ERROR)
-        note_limit(client, answer->error);
-    if (answer->form == KV_FORM_SUBSCRIBERS) {
-        counted = *answer;
+    client->session->reply_balance += 1 - parts_of(element);
+    if (element->type == KV_REPLY_ERROR)
+        note_limit(client, element->error);
+    if (element->form == KV_FORM_SUBSCRIBERS) {
+        counted = *element;
         clients_count_subscribers(client->clients, &counted);
-        answer = &counted;
+        element = &counted;
     }
-    if (!session_consumes_reply(client->session, answer) && !session_put_own_reply(client, answer))
-        session_print(client, answer);
+    if (!session_consumes_reply(client->session, element) &&
+        !session_put_own_reply(client, element))
+        session_print(client, element);
 }
 
 bool session_end_reply(struct client *client, bool noreply)

@@ -77,11 +77,11 @@ void session_note_limit(const struct client *client, const struct kv_argument *n
 /* The command name for an op, since forwarded requests come without their original arguments. */
 static const char *name_of(const struct kv_op *op)
 {
-    const uint8_t place = kv_opcode_index((uint32_t)op->opcode);
+    const uint8_t index = kv_opcode_index((uint32_t)op->opcode);
 
     if ((int)op->opcode >= SCRIPT_RUN)
         return "eval";
-    return place == 0 ? NULL : kv_opcode_name(place);
+    return index == 0 ? NULL : kv_opcode_name(index);
 }
 
 void client_note_limit(const struct client *client, const struct kv_op *op, const char *error)

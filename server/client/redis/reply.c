@@ -28,25 +28,25 @@ static void add(struct resp_printed *printed, const void *bytes, size_t size)
 }
 
 /* A short value is copied into its header: one write to the output costs a third of three. */
-void session_print(struct client *client, const struct kv_reply *answer)
+void session_print(struct client *client, const struct kv_reply *element)
 {
     struct resp_printed printed;
 
     steps_add(&client->clients->owner.steps);
-    resp_print(answer, client->session->version, &printed);
+    resp_print(element, client->session->version, &printed);
     const bool is_short =
-        answer->reference == NULL && printed.head_size + answer->size + 2 <= sizeof printed.head;
+        element->reference == NULL && printed.head_size + element->size + 2 <= sizeof printed.head;
     if (printed.has_bytes && is_short) {
-        add(&printed, answer->bytes, answer->size);
+        add(&printed, element->bytes, element->size);
         add(&printed, "\r\n", 2);
     }
     session_put(client, printed.head, printed.head_size);
     if (!printed.has_bytes || is_short)
         return;
     if (client->session->aside == NULL && !client->session->is_muted) {
-        client_put_value(client, answer);
+        client_put_value(client, element);
     } else {
-        session_put(client, answer->bytes, answer->size);
+        session_put(client, element->bytes, element->size);
         session_put(client, "\r\n", 2);
     }
 }
@@ -56,11 +56,11 @@ bool session_is_silent(const struct session *session)
     return session->is_silent || session->skips > 0;
 }
 
-static void put_unless_silent(struct client *client, const struct kv_reply *answer)
+static void put_unless_silent(struct client *client, const struct kv_reply *element)
 {
     if (session_is_silent(client->session))
         return;
-    session_print(client, answer);
+    session_print(client, element);
     client_queue_flush(client);
 }
 

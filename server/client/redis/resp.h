@@ -105,11 +105,11 @@ struct resp_printed {
 
 /* The text of a KV_REPLY_SCORE: as short as can be without becoming another number. */
 #define RESP_SCORE_MAX 32
-int resp_print_score(const struct kv_reply *answer, char text[RESP_SCORE_MAX]);
+int resp_print_score(const struct kv_reply *element, char text[RESP_SCORE_MAX]);
 /* Writes at most 20 bytes, and returns how many. */
 uint32_t resp_print_number(uint8_t *text, int64_t number);
 
-void resp_print(const struct kv_reply *answer, enum resp_version version,
+void resp_print(const struct kv_reply *element, enum resp_version version,
                 struct resp_printed *printed);
 /* Prints the node's errors in the form of Redis errors. `word`: resp_word_of(), unless retries.h
  * chooses another. */

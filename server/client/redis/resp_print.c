@@ -66,11 +66,11 @@ static void put_line(struct resp_printed *printed, char mark, const char *code, 
     end_line(printed, printed->head_size);
 }
 
-static void put_text(struct resp_printed *printed, char mark, const struct kv_reply *answer)
+static void put_text(struct resp_printed *printed, char mark, const struct kv_reply *element)
 {
     char text[RESP_HEAD_MAX];
 
-    snprintf(text, sizeof text, "%.*s", (int)answer->size, (const char *)answer->bytes);
+    snprintf(text, sizeof text, "%.*s", (int)element->size, (const char *)element->bytes);
     put_line(printed, mark, "", text);
 }
 
@@ -127,12 +127,12 @@ static const char *const errors[] = {
         "may want to use the MKSTREAM option to create an empty stream automatically.",
 };
 
-static const char *bound_of(const struct kv_reply *answer)
+static const char *bound_of(const struct kv_reply *element)
 {
-    if (answer->number == KV_BOUND_OLD_SEARCH)
+    if (element->number == KV_BOUND_OLD_SEARCH)
         return "ERR this is too much work for nodes of the previous release: a search looks at up "
                "to 48 MiB";
-    if (answer->number == KV_BOUND_REPLY)
+    if (element->number == KV_BOUND_REPLY)
         return "ERR the answer may be longer than half of ClientMemoryBytes: ask for less at a "
                "time";
     return "ERR this is too much work for one command or transaction: the limit is fixed, at about "
@@ -163,14 +163,14 @@ static uint32_t print_fraction(uint8_t *text, uint64_t bits, uint32_t point)
     return size;
 }
 
-int resp_print_score(const struct kv_reply *answer, char text[RESP_SCORE_MAX])
+int resp_print_score(const struct kv_reply *element, char text[RESP_SCORE_MAX])
 {
-    const uint64_t hidden = UINT64_C(1) << 52, bits = (uint64_t)answer->number;
+    const uint64_t hidden = UINT64_C(1) << 52, bits = (uint64_t)element->number;
     const uint32_t point = 1075 - (uint32_t)(bits >> 52 & 0x7ff);
     double score;
     int size = 0;
 
-    memcpy(&score, &answer->number, sizeof score);
+    memcpy(&score, &element->number, sizeof score);
     if (score > -1e17 && score < 1e17 && (double)(int64_t)score == score)
         return (int)resp_print_number((uint8_t *)text, (int64_t)score);
     if (point >= 1 && point <= FRACTION_BITS_MAX) {
@@ -186,13 +186,13 @@ int resp_print_score(const struct kv_reply *answer, char text[RESP_SCORE_MAX])
     return size;
 }
 
-static void put_score(struct resp_printed *printed, const struct kv_reply *answer,
+static void put_score(struct resp_printed *printed, const struct kv_reply *element,
                       enum resp_version version)
 {
     char text[RESP_SCORE_MAX];
-    const int size = resp_print_score(answer, text);
+    const int size = resp_print_score(element, text);
 
-    if (answer->form == KV_FORM_DOUBLE && version == RESP_3)
+    if (element->form == KV_FORM_DOUBLE && version == RESP_3)
         put_words(printed, ",");
     else
         put_number(printed, '$', size);
@@ -201,50 +201,50 @@ static void put_score(struct resp_printed *printed, const struct kv_reply *answe
 }
 
 /* Prints types that RESP 2 does not have. */
-static void put_form(struct resp_printed *printed, const struct kv_reply *answer)
+static void put_form(struct resp_printed *printed, const struct kv_reply *element)
 {
-    uint64_t letters = (uint64_t)answer->number;
+    uint64_t letters = (uint64_t)element->number;
 
-    switch (answer->form) {
+    switch (element->form) {
     case KV_FORM_PLAIN:
         break;
     case KV_FORM_VERSION:
     case KV_FORM_SUBSCRIBERS:
-        put_number(printed, ':', answer->number);
+        put_number(printed, ':', element->number);
         break;
     case KV_FORM_BOOLEAN:
-        put_words(printed, answer->number != 0 ? "#t\r\n" : "#f\r\n");
+        put_words(printed, element->number != 0 ? "#t\r\n" : "#f\r\n");
         break;
     case KV_FORM_SET:
-        put_number(printed, '~', answer->number);
+        put_number(printed, '~', element->number);
         break;
     case KV_FORM_DOUBLE:
-        put_text(printed, ',', answer);
+        put_text(printed, ',', element);
         break;
     case KV_FORM_BIG_NUMBER:
         put_words(printed, "(");
         printed->has_bytes = true;
         break;
     case KV_FORM_VERBATIM:
-        put(printed, "=%" PRIu64 "\r\n%c%c%c:", (uint64_t)answer->size + 4, (int)(letters & 0xff),
+        put(printed, "=%" PRIu64 "\r\n%c%c%c:", (uint64_t)element->size + 4, (int)(letters & 0xff),
             (int)(letters >> 8 & 0xff), (int)(letters >> 16 & 0xff));
         printed->has_bytes = true;
         break;
     }
 }
 
-void resp_print(const struct kv_reply *answer, enum resp_version version,
+void resp_print(const struct kv_reply *element, enum resp_version version,
                 struct resp_printed *printed)
 {
-    if (answer->type == KV_REPLY_SCORE) {
-        put_score(printed, answer, version);
+    if (element->type == KV_REPLY_SCORE) {
+        put_score(printed, element, version);
         return;
     }
-    if (answer->form != KV_FORM_PLAIN && version == RESP_3) {
-        put_form(printed, answer);
+    if (element->form != KV_FORM_PLAIN && version == RESP_3) {
+        put_form(printed, element);
         return;
     }
-    switch (answer->type) {
+    switch (element->type) {
     case KV_REPLY_OK:
         put_words(printed, "+OK\r\n");
         break;
@@ -255,31 +255,31 @@ void resp_print(const struct kv_reply *answer, enum resp_version version,
         put_null(version, "*-1\r\n", printed);
         break;
     case KV_REPLY_NUMBER:
-        put_number(printed, ':', answer->number);
+        put_number(printed, ':', element->number);
         break;
     case KV_REPLY_BYTES:
-        put_bytes(printed, answer->size);
+        put_bytes(printed, element->size);
         break;
     case KV_REPLY_STATUS:
-        put_text(printed, '+', answer);
+        put_text(printed, '+', element);
         break;
     case KV_REPLY_ARRAY:
-        put_number(printed, '*', answer->number);
+        put_number(printed, '*', element->number);
         break;
     case KV_REPLY_MAP:
         if (version == RESP_3)
-            put_number(printed, '%', answer->number);
+            put_number(printed, '%', element->number);
         else
-            put_number(printed, '*', 2 * answer->number);
+            put_number(printed, '*', 2 * element->number);
         break;
     case KV_REPLY_PAIRS:
-        put_number(printed, '*', version == RESP_3 ? answer->number : 2 * answer->number);
+        put_number(printed, '*', version == RESP_3 ? element->number : 2 * element->number);
         break;
     case KV_REPLY_PAIR:
         put_words(printed, version == RESP_3 ? "*2\r\n" : "");
         break;
     case KV_REPLY_STREAMS:
-        put_number(printed, version == RESP_3 ? '%' : '*', answer->number);
+        put_number(printed, version == RESP_3 ? '%' : '*', element->number);
         break;
     case KV_REPLY_STREAM:
         put_words(printed, version == RESP_3 ? "" : "*2\r\n");
@@ -287,14 +287,15 @@ void resp_print(const struct kv_reply *answer, enum resp_version version,
     case KV_REPLY_SCORE:
         break;
     case KV_REPLY_ERROR_TEXT:
-        put_text(printed, '-', answer);
+        put_text(printed, '-', element);
         break;
     case KV_REPLY_ERROR:
-        if (answer->error == KV_OTHER_VERSION)
-            put(printed, "-VERSION %" PRId64 " is the key's\r\n", answer->number);
+        if (element->error == KV_OTHER_VERSION)
+            put(printed, "-VERSION %" PRId64 " is the key's\r\n", element->number);
         else
-            resp_print_error(
-                answer->error == KV_TOO_MUCH ? bound_of(answer) : errors[answer->error], printed);
+            resp_print_error(element->error == KV_TOO_MUCH ? bound_of(element)
+                                                           : errors[element->error],
+                             printed);
         break;
     }
 }

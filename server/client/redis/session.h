@@ -95,7 +95,7 @@ bool session_is_silent(const struct session *session);
 
 /* These send elements of a reply of this layer. session_put() sends bytes that are already RESP. */
 void session_put(struct client *client, const void *bytes, size_t size);
-void session_print(struct client *client, const struct kv_reply *answer); /* even if silent */
+void session_print(struct client *client, const struct kv_reply *element); /* even if silent */
 void session_reply(struct client *client, enum kv_reply_type type);
 void session_reply_number(struct client *client, int64_t number);
 void session_reply_bytes(struct client *client, const void *bytes, size_t size);
@@ -196,8 +196,8 @@ void session_note_limit(const struct client *client, const struct kv_argument *n
 void session_queue(struct client *client, const struct request *request);
 /* Queues a command that needs no store, and a placeholder for its reply. */
 void session_queue_own(struct client *client, const struct command_input *input);
-/* If `answer` is such a placeholder, sends that command's reply and returns true. */
-bool session_put_own_reply(struct client *client, const struct kv_reply *answer);
+/* If `element` is such a placeholder, sends that command's reply and returns true. */
+bool session_put_own_reply(struct client *client, const struct kv_reply *element);
 /* Forgets these commands and their replies, when the transaction is over. */
 void session_forget_own(struct session *session);
 void session_forget_watched(struct session *session);
@@ -207,6 +207,6 @@ void session_end_multi(struct session *session); /* also forgets the watched key
  * `asked` until the reply. No other request is handled before. */
 enum step session_ask_about(struct client *client, const struct command_input *input,
                             const struct request *request);
-/* While the reply to WATCH or SUBSCRIBE arrives: stores versions, and returns true, since `answer`
+/* While the reply to WATCH or SUBSCRIBE arrives: stores versions, and returns true, since `element`
  * is not for the client, unless it is an error that refuses WATCH. */
-bool session_consumes_reply(struct session *session, const struct kv_reply *answer);
+bool session_consumes_reply(struct session *session, const struct kv_reply *element);

@@ -13,7 +13,7 @@
  *     count key*              as many as the last `count` says
  *
  * Keys and values become the arguments of the op, in this order. The first two numbers become the
- * call's numbers; further numbers become arguments of 8 bytes. At most one option of a row may add
+ * op's numbers; further numbers become arguments of 8 bytes. At most one option of a row may add
  * arguments.
  *
  * The n-th word in upper case, counted from 0, sets bit n of the op's options. Rows of ops that
@@ -48,7 +48,7 @@ struct part {
 };
 
 struct command_words {
-    const char *text; /* the row's `words` */
+    const char *text;           /* the row's `words` */
     struct command_words *next; /* in a list of struct command_scratch */
     uint8_t count, word_count, number_count;
     struct part parts[WORDS_PARTS_MAX];

@@ -84,7 +84,7 @@ bool node_acl_is_current(const struct node *node, uint64_t acl_hash)
 
 const struct acl *node_acl_of(const struct node *node, uint64_t acl_hash)
 {
-    const struct acl *rights;
+    const struct acl *acl;
 
-    return clients_have_acl(node->clients, acl_hash, &rights) ? rights : &acl_of_nobody;
+    return clients_have_acl(node->clients, acl_hash, &acl) ? acl : &acl_of_nobody;
 }

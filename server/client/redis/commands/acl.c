@@ -156,12 +156,12 @@ static MAKER(make_acl)
 /* -- Users ------------------------------------------------------------------------------------- */
 
 /* Adds all words that begin with one of `kinds`, with a space after each. */
-static void add_kinds(struct buffer *text, const struct acl *rights, const char *kinds)
+static void add_kinds(struct buffer *text, const struct acl *acl, const char *kinds)
 {
     const char *word;
     uint32_t at = 0;
 
-    while ((word = acl_next_rule(rights, kinds, &at)) != NULL) {
+    while ((word = acl_next_rule(acl, kinds, &at)) != NULL) {
         const size_t size = strlen(word);
         if (!buffer_reserve(text, size + 1))
             abort();
@@ -184,32 +184,32 @@ static void reply_buffer(struct client *client, struct buffer *text)
     buffer_release(text);
 }
 
-static void reply_kinds(struct client *client, const struct acl *rights, const char *kinds)
+static void reply_kinds(struct client *client, const struct acl *acl, const char *kinds)
 {
     struct buffer text = { 0 };
 
-    add_kinds(&text, rights, kinds);
+    add_kinds(&text, acl, kinds);
     reply_buffer(client, &text);
 }
 
 /* A line as in Redis's files. */
-static void reply_user(struct client *client, const struct acl *rights)
+static void reply_user(struct client *client, const struct acl *acl)
 {
     struct buffer text = { 0 };
     uint32_t at = 0;
-    const char *channels = acl_next_rule(rights, "&", &at);
+    const char *channels = acl_next_rule(acl, "&", &at);
 
     add_text(&text, "user ");
-    add_text(&text, rights->name);
-    add_text(&text, rights->is_on ? " on " : " off ");
-    if (!rights->needs_password)
+    add_text(&text, acl->name);
+    add_text(&text, acl->is_on ? " on " : " off ");
+    if (!acl->needs_password)
         add_text(&text, "nopass ");
-    add_kinds(&text, rights, "#");
-    add_kinds(&text, rights, "~%");
+    add_kinds(&text, acl, "#");
+    add_kinds(&text, acl, "~%");
     if (channels == NULL || strcmp(channels, "&*") != 0)
         add_text(&text, "resetchannels ");
-    add_kinds(&text, rights, "&");
-    add_kinds(&text, rights, "+-");
+    add_kinds(&text, acl, "&");
+    add_kinds(&text, acl, "+-");
     reply_buffer(client, &text);
 }
 
@@ -217,15 +217,16 @@ static enum step list_all(struct client *client, bool only_names)
 {
     const struct users *users = &client->clients->users;
     const bool is_open = users->fallback == NULL; /* the default user has no rules to list */
-    bool was_told = !is_open;
+    bool has_listed_default = !is_open;
 
     session_reply_array(client, users->count + is_open);
     for (uint32_t i = 0; i <= users->count; i++) {
-        if (!was_told && (i == users->count || strcmp(users->all[i]->name, KV_DEFAULT_USER) > 0)) {
+        if (!has_listed_default &&
+            (i == users->count || strcmp(users->all[i]->name, KV_DEFAULT_USER) > 0)) {
             session_reply_text(client, only_names ? KV_DEFAULT_USER
                                                   : "user " KV_DEFAULT_USER
                                                     " on nopass ~* &* +@all");
-            was_told = true;
+            has_listed_default = true;
         }
         if (i < users->count && only_names)
             session_reply_text(client, users->all[i]->name);
@@ -247,17 +248,17 @@ static enum step list_names(struct client *client, const struct command_input *i
     return list_all(client, true);
 }
 
-static void reply_words(struct client *client, const struct acl *rights, const char *kinds,
+static void reply_words(struct client *client, const struct acl *acl, const char *kinds,
                         uint32_t front)
 {
     uint32_t count = 0, at = 0;
     const char *word;
 
-    while (acl_next_rule(rights, kinds, &at) != NULL)
+    while (acl_next_rule(acl, kinds, &at) != NULL)
         count++;
     session_reply_array(client, count);
     at = 0;
-    while ((word = acl_next_rule(rights, kinds, &at)) != NULL)
+    while ((word = acl_next_rule(acl, kinds, &at)) != NULL)
         session_reply_text(client, word + front);
 }
 
@@ -280,30 +281,30 @@ static void reply_default(struct client *client)
 static enum step get(struct client *client, const struct command_input *input)
 {
     const struct users *users = &client->clients->users;
-    const struct acl *rights = users_find(users, ARGUMENT(2));
+    const struct acl *acl = users_find(users, ARGUMENT(2));
 
-    if (rights == NULL && users->fallback == NULL && acl_is_default_user(ARGUMENT(2))) {
+    if (acl == NULL && users->fallback == NULL && acl_is_default_user(ARGUMENT(2))) {
         reply_default(client);
         return STEP_DONE;
     }
-    if (rights == NULL) {
+    if (acl == NULL) {
         session_reply(client, KV_REPLY_NULL_ARRAY);
         return STEP_DONE;
     }
     session_reply_map(client, 6);
     session_reply_text(client, "flags");
-    session_reply_array(client, 1 + !rights->needs_password);
-    session_reply_text(client, rights->is_on ? "on" : "off");
-    if (!rights->needs_password)
+    session_reply_array(client, 1 + !acl->needs_password);
+    session_reply_text(client, acl->is_on ? "on" : "off");
+    if (!acl->needs_password)
         session_reply_text(client, "nopass");
     session_reply_text(client, "passwords");
-    reply_words(client, rights, "#", 1);
+    reply_words(client, acl, "#", 1);
     session_reply_text(client, "commands");
-    reply_kinds(client, rights, "+-");
+    reply_kinds(client, acl, "+-");
     session_reply_text(client, "keys");
-    reply_kinds(client, rights, "~%");
+    reply_kinds(client, acl, "~%");
     session_reply_text(client, "channels");
-    reply_kinds(client, rights, "&");
+    reply_kinds(client, acl, "&");
     session_reply_text(client, "selectors");
     session_reply_array(client, 0);
     return STEP_DONE;
@@ -459,6 +460,7 @@ const struct subcommand session_acl[] = {
 const struct command acl_commands[] = {
     { "acl", "value [value+]", .answer = session_run_subcommand, session_acl, KV_OP_ACL_SETUSER,
       NO_MULTI, "server", "6.0.0",
-      "manage users and their rights: SETUSER GETUSER DELUSER LIST USERS WHOAMI CAT GENPASS LOG",
+      "manage users and their permissions: SETUSER GETUSER DELUSER LIST USERS WHOAMI CAT GENPASS "
+      "LOG",
       .make = make_acl },
 };

@@ -232,11 +232,11 @@ static void run_all_own(struct client *client, const struct command_input *exec)
     }
 }
 
-bool session_put_own_reply(struct client *client, const struct kv_reply *answer)
+bool session_put_own_reply(struct client *client, const struct kv_reply *element)
 {
     struct session *session = client->session;
 
-    if (answer->type != KV_REPLY_STATUS)
+    if (element->type != KV_REPLY_STATUS)
         return false;
     const struct kv_op own = { .arguments = session->own.bytes,
                                .arguments_size = session->own.size };
@@ -244,7 +244,7 @@ bool session_put_own_reply(struct client *client, const struct kv_reply *answer)
                                        .arguments_size = session->replies.size };
     struct kv_argument encoded, replies;
 
-    if (answer->size != placeholder.size || *answer->bytes != *placeholder.bytes ||
+    if (element->size != placeholder.size || *element->bytes != *placeholder.bytes ||
         !kv_op_next(&own, &session->own_offset, &encoded) ||
         !kv_op_next(&all_replies, &session->replies_offset, &replies))
         return false;
@@ -383,12 +383,12 @@ enum step session_watch(struct client *client, const struct command_input *input
     return session_ask_about(client, input, &request);
 }
 
-bool session_consumes_reply(struct session *session, const struct kv_reply *answer)
+bool session_consumes_reply(struct session *session, const struct kv_reply *element)
 {
     if (session->asked.count == 0)
         return false;
     if (session->on_reply == NULL &&
-        (answer->type == KV_REPLY_ERROR_TEXT || answer->type == KV_REPLY_ERROR)) {
+        (element->type == KV_REPLY_ERROR_TEXT || element->type == KV_REPLY_ERROR)) {
         session->is_watch_refused = true;
         session->asked.count = 0;
         return false;
@@ -399,11 +399,11 @@ bool session_consumes_reply(struct session *session, const struct kv_reply *answ
         .arguments_size = session->asked.size,
     };
     struct kv_argument key;
-    if (session->on_reply != NULL || answer->type != KV_REPLY_NUMBER ||
+    if (session->on_reply != NULL || element->type != KV_REPLY_NUMBER ||
         !kv_op_next(&keys, &session->asked_offset, &key))
         return true;
     uint8_t version[KV_WATCHED_SIZE_MAX];
-    uint32_t size = kv_watched_encode(session->database, (uint64_t)answer->number, version);
+    uint32_t size = kv_watched_encode(session->database, (uint64_t)element->number, version);
     add(session, &session->watched, key.bytes, key.size);
     add(session, &session->watched, version, size);
     return true;

@@ -44,7 +44,7 @@ static size_t send_replies(void *context, const struct iovec *parts, int part_co
             const struct peer_channel piece = {
                 .number = channel->number,
                 .position = channel->replied,
-                .answers = true,
+                .is_reply = true,
                 .size = (uint32_t)size,
                 .bytes = (const uint8_t *)parts[i].iov_base + at,
             };
@@ -66,7 +66,7 @@ static void end_replies(struct node *node, const struct node_channel *channel, u
     const struct peer_channel piece = {
         .number = channel->number,
         .position = last_index,
-        .answers = true,
+        .is_reply = true,
         .taken = taken,
     };
 
@@ -243,7 +243,7 @@ void node_on_channel(void *context, uint32_t from, const struct peer_channel *pi
     struct node *node = context;
 
     node_resume(node); /* the frame may have arrived during long work, so read the clock again */
-    if (piece->answers) {
+    if (piece->is_reply) {
         node_forward_answers(node, from, piece);
         return;
     }

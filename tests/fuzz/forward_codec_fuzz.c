@@ -1,7 +1,7 @@
 /* Fuzzes what nodes pass on for their clients (server/client/forward_codec.h): whatever the bytes, nothing beyond them is
  * read, what is not whole asks for more than there is, and what is whole has all the bytes that it says.
  *
- * The first byte chooses between requests and answers. */
+ * The first byte chooses between requests and replies. */
 #include <assert.h>
 #include <stdio.h>
 #include <stdlib.h>

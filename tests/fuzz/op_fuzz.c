@@ -1,9 +1,9 @@
-/* Calls from hostile bytes (kv/op/op.h). What must hold whatever they are: no read beyond them, what is taken for a
- * command encodes to the very bytes that it was read from, and the store can carry out all of it, in bounded time
- * and memory, and answers as many things as it says.
+/* Ops from arbitrary bytes (kv/op/op.h). Whatever they are: nothing beyond them is read, a record that is accepted
+ * encodes to the very bytes that it was read from, and the store executes it in bounded time and memory, with one
+ * whole reply.
  *
- * Each input is tried as it is, as commands of a log; and once more as a recipe for calls whose sizes agree, so that
- * the fuzzer gets behind the checks. */
+ * Each input is tried as it is, as records of a log; and once more as a recipe for ops whose sizes agree, so that
+ * the fuzzer gets past the checks. */
 #include <assert.h>
 #include <stdbool.h>
 #include <stdint.h>
@@ -42,35 +42,35 @@ static void give_back(void *context, void *memory, size_t size)
     free(memory);
 }
 
-/* Answers are a tree: every array has as many members as it has said. */
+/* Replies are a tree: every array has as many members as it has said. */
 struct tree {
     int64_t open[8];
     int depth;
-    uint32_t answers; /* whole ones */
+    uint32_t replies; /* whole ones */
     uint64_t sum;     /* of all bytes: the sanitizer sees each of them read */
 };
 
-static void hear(void *context, const struct kv_reply *answer)
+static void on_element(void *context, const struct kv_reply *element)
 {
     struct tree *tree = (struct tree *)context;
-    for (uint32_t i = 0; i < answer->size; i++)
-        tree->sum += answer->bytes[i];
+    for (uint32_t i = 0; i < element->size; i++)
+        tree->sum += element->bytes[i];
     if (tree->depth > 0)
         tree->open[tree->depth - 1]--;
-    if (answer->type == KV_REPLY_ARRAY || answer->type == KV_REPLY_MAP) {
-        assert(tree->depth < 8 && answer->number >= 0);
+    if (element->type == KV_REPLY_ARRAY || element->type == KV_REPLY_MAP) {
+        assert(tree->depth < 8 && element->number >= 0);
         tree->open[tree->depth++] =
-            answer->type == KV_REPLY_MAP ? 2 * answer->number : answer->number;
+            element->type == KV_REPLY_MAP ? 2 * element->number : element->number;
     }
     while (tree->depth > 0 && tree->open[tree->depth - 1] == 0)
         tree->depth--;
-    tree->answers += tree->depth == 0;
+    tree->replies += tree->depth == 0;
 }
 
-static void carry_out(struct kv *kv, const struct kv_op *op)
+static void execute(struct kv *kv, const struct kv_op *op)
 {
     struct tree tree = { 0 };
-    const struct kv_listener listener = { .on_reply = hear, .context = &tree };
+    const struct kv_listener listener = { .on_reply = on_element, .context = &tree };
     struct kv_cost cost;
 
     kv_op_cost(kv, op, NULL, &cost);
@@ -78,7 +78,7 @@ static void carry_out(struct kv *kv, const struct kv_op *op)
         kv_op_apply(kv, op, &listener);
     else
         kv_ask(kv, op, 0, &listener);
-    assert(tree.answers == 1 && tree.depth == 0);
+    assert(tree.replies == 1 && tree.depth == 0);
 }
 
 /* -- One input, in two ways --------------------------------------------------------------------- */
@@ -135,16 +135,16 @@ static int64_t next_number(struct recipe *recipe)
     return (int64_t)next(recipe, kind % 9) - (int64_t)(kind / 9 % 3);
 }
 
-static size_t add_call(struct recipe *recipe, uint8_t *bytes, int depth);
+static size_t add_op(struct recipe *recipe, uint8_t *bytes, int depth);
 
-/* A key of a few, some bytes of the input, or a call within the call. */
+/* A key of a few, some bytes of the input, or an op within the op. */
 static size_t add_argument(struct recipe *recipe, uint8_t *bytes, int depth)
 {
     uint64_t kind = next(recipe, 1);
     uint8_t inner[8192];
     struct kv_argument argument = { inner, 0 };
     if (kind >= 192 && depth < 2)
-        argument.size = (uint32_t)add_call(recipe, inner, depth + 1);
+        argument.size = (uint32_t)add_op(recipe, inner, depth + 1);
     else
         argument = next_bytes(recipe, kind < 96 ? kind % 2 : kind % 48);
     return kv_argument_encode(&argument, bytes);
@@ -159,7 +159,7 @@ static uint16_t next_options(struct recipe *recipe)
     return (uint16_t)(kind < 112 ? 0u : 1u << kind % 14);
 }
 
-static size_t add_call(struct recipe *recipe, uint8_t *bytes, int depth)
+static size_t add_op(struct recipe *recipe, uint8_t *bytes, int depth)
 {
     uint64_t opcode = next(recipe, 1);
     struct kv_op op = {
@@ -188,12 +188,12 @@ static void try_recipe(struct kv *kv, const uint8_t *bytes, size_t size)
     struct kv_op op;
 
     while (recipe.size > 0) {
-        size_t call_size = add_call(&recipe, room, 0);
-        uint8_t *exact = (uint8_t *)malloc(call_size);
+        size_t op_size = add_op(&recipe, room, 0);
+        uint8_t *exact = (uint8_t *)malloc(op_size);
         assert(exact != NULL);
-        memcpy(exact, room, call_size);
-        if (kv_op_decode(exact, call_size, &op)) {
-            carry_out(kv, &op);
+        memcpy(exact, room, op_size);
+        if (kv_op_decode(exact, op_size, &op)) {
+            execute(kv, &op);
             carried_out++;
         }
         free(exact);

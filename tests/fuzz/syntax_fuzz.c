@@ -1,4 +1,4 @@
-/* Fuzzes the requests of Redis's commands: whatever the arguments are, they make a call that a log may hold, or an
+/* Fuzzes the requests of Redis's commands: whatever the arguments are, they make an op that a log may hold, or an
  * error in Redis's words.
  *
  * The first byte of an input chooses the command, and each other one is an argument: often one of the words that the
