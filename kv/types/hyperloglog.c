@@ -389,14 +389,25 @@ OP_DEFINE(PFMERGE, LEVEL(5), ACL(OP_UPDATES, OP_READS), .name = "pfmerge", .type
 
 /* -- PFCOUNT ----------------------------------------------------------------------------------- */
 
-/* Newton's method, for 0 < x <= 1: kv/ does not link the mathematics library. */
+/* For 0 < x < 1, bit by bit: kv/ does not link the mathematics library. It rounds as sqrt() does, since
+ * the last bit shows in the largest counts. */
 static double square_root(double x)
 {
-    double root = 1;
+    double scale = 0x1p-53;
+    uint64_t root = 0, rest = 0;
 
-    for (double next = (1 + x) / 2; next < root; next = (root + x / root) / 2)
-        root = next;
-    return root;
+    for (; x < 0.25; x *= 4)
+        scale /= 2;
+    uint64_t bits = (uint64_t)(x * 0x1p64);
+    for (int i = 0; i < 54; i++, bits <<= 2) { /* those of a double, and one to round by */
+        rest = rest << 2 | bits >> 62;
+        root <<= 1;
+        if (rest > 2 * root) {
+            rest -= 2 * root + 1;
+            root++;
+        }
+    }
+    return (double)((root + 1) >> 1) * scale;
 }
 
 /* The estimator is that of Otmar Ertl, "New cardinality estimation algorithms for HyperLogLog sketches"

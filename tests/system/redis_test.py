@@ -562,6 +562,7 @@ def hyperloglogs_have_the_bytes_of_redis(build):
     """At a follower: counts, bytes, events and errors. Redis's PFCOUNT of one key would write its cache."""
     chance = random.Random(os.environ.get("RAFTKV_TEST_KEY", "1"))
     keys = ["p0", "p1", "p2", "p3"]
+    dense = b"HYLL" + bytes(11) + b"\x80"
     with Cluster(build, 3, {**CALM, "HeartbeatMs": 250}, limits=LIKE_REDIS) as cluster, Redis(free_ports(1)[0]) as redis:
         cluster.start()
         ports = cluster.followers()[0].client_port, redis.port
@@ -573,6 +574,10 @@ def hyperloglogs_have_the_bytes_of_redis(build):
 
         def elements(count):
             return [chance.randbytes(chance.randrange(20)) for _ in range(count)]
+
+        def packed(registers):
+            bits = "".join(f"{register:06b}" for register in reversed(registers))
+            return int(bits, 2).to_bytes(len(bits) // 8, "little")
 
         for _ in range(25):  # in small steps across the change from sparse to dense
             both(["PFADD", "grows", *elements(100)], ["GET", "grows"], ["PFCOUNT", "grows", "none"])
@@ -594,6 +599,15 @@ def hyperloglogs_have_the_bytes_of_redis(build):
                  ["EVAL", "return redis.pcall('pfcount', KEYS[1]).err", 1, "k"])
         both(["SET", "k", header + b"\x7f\xff\x80"], ["PFCOUNT", "k"], ["PFMERGE", "k"], ["RPUSH", "l", "a"],
              ["PFADD", "l"], ["PFCOUNT", "p0", "l"], ["PFMERGE", "p0", "l"], ["PFADD"], ["PFCOUNT"], ["PFMERGE"])
+        # Registers that no test can reach by PFADD. 51 is saturated, and the count ignores higher ones.
+        for fours in range(1, 2750, 11):  # the counts stay below 2^63, and have all 53 bits
+            both(["SET", "k", dense + packed([51] * 4) * fours + packed([48] * 4) * (4096 - fours)], ["PFCOUNT", "k", "none"])
+        for values in (range(64), range(30, 64), [0, 51], [1, 63]):
+            both(["SET", "k", dense + packed(chance.choices(values, k=16384))], ["PFCOUNT", "k", "none"],
+                 ["PFADD", "k", *elements(99)], ["DEL", "p0"], ["PFMERGE", "p0", "k"], ["GET", "p0"])
+        for runs in (b"\xff" * 4096, b"\x40\0" * 16384, b"\x83\x03" * 2048):  # sparse, and longer than a write makes it
+            both(["SET", "k", header + runs], ["PFCOUNT", "k", "none"], ["PFADD", "k", *elements(9)], ["GET", "k"],
+                 ["DEL", "p0"], ["PFMERGE", "p0", "k"], ["GET", "p0"])
         both(["ACL", "SETUSER", "ada", "on", "nopass", "+@hyperloglog", "%R~r", "%W~w", "~b"], ["AUTH", "ada", "x"],
              ["PFADD", "w", 1], ["PFADD", "r", 1], ["PFCOUNT", "w"], ["PFCOUNT", "r"], ["PFMERGE", "w", "r"],
              ["PFMERGE", "b", "w"], ["PFMERGE", "b", "r"])

@@ -45,6 +45,37 @@ START_TEST(many_elements_make_it_dense)
 }
 END_TEST
 
+/* Redis's count overflows here. */
+START_TEST(the_count_of_full_registers_is_the_largest_number)
+{
+    memcpy(value, "HYLL\0", 5);
+    memset(value + 16, 0xff, DENSE_SIZE - 16);
+    set(DENSE_SIZE);
+    ck_assert_int_eq(RUN(PFCOUNT, "k").first.number, INT64_MAX);
+}
+END_TEST
+
+START_TEST(a_value_stays_within_the_limit_and_its_cost)
+{
+    struct kv_op op = make(SAID(PFADD, "k {5000 m%"));
+    struct heard heard = { 0 };
+    struct kv_cost cost;
+
+    op.value_max = DENSE_SIZE - 1;
+    kv_op_apply(kv, &op, &(struct kv_listener){ hear, &heard });
+    ck_assert_int_eq(heard.first.error, KV_TOO_LONG);
+    ck_assert_int_eq(RUN(EXISTS, "k").first.number, 0);
+
+    RUN(PFADD, "dense {5000 m%");
+    op = make(SAID(PFADD, "k a"));
+    kv_op_cost(kv, &op, NULL, &cost);
+    ck_assert_uint_ge(cost.memory_bytes, DENSE_SIZE);
+    op = make(SAID(PFMERGE, "k dense"));
+    kv_op_cost(kv, &op, NULL, &cost);
+    ck_assert_uint_ge(cost.memory_bytes, DENSE_SIZE);
+}
+END_TEST
+
 /* Each register has its own run, so each element searches far, and the value never grows. */
 START_TEST(searches_are_bounded_work)
 {
@@ -101,6 +132,8 @@ int main(void)
     tcase_add_checked_fixture(tcase, open_kv, close_kv);
     tcase_add_test(tcase, a_count_changes_nothing_and_ignores_the_cache);
     tcase_add_test(tcase, many_elements_make_it_dense);
+    tcase_add_test(tcase, the_count_of_full_registers_is_the_largest_number);
+    tcase_add_test(tcase, a_value_stays_within_the_limit_and_its_cost);
     tcase_add_test(tcase, searches_are_bounded_work);
     tcase_add_test(tcase, damaged_values_are_errors);
     suite_add_tcase(suite, tcase);
