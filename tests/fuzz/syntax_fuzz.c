@@ -1,5 +1,5 @@
 /* Fuzzes the requests of Redis's commands: whatever the arguments are, they make an op that a log may hold, or an
- * error in Redis's words.
+ * error in Redis's words. The op is never newer than the feature level, which only the command's row is checked for.
  *
  * The first byte of an input chooses the command, and each other one is an argument: often one of the words that the
  * command knows. */
@@ -57,11 +57,9 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 {
     static struct command_scratch scratch;
     struct kv_argument arguments[ARGUMENTS_MAX];
-    struct command_input input = { .arguments = arguments,
-                                   .key_max = 16,
-                                   .value_max = 1000,
-                                   .unix_ms = 1700000000000,
-                                   .level = ENTRY_LEVEL_KNOWN };
+    struct command_input input = {
+        .arguments = arguments, .key_max = 16, .value_max = 1000, .unix_ms = 1700000000000
+    };
     struct request request = { 0 };
     size_t rows = 0;
 
@@ -70,6 +68,10 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
     const struct command *command = size == 0 ? NULL : command_at(data[0] % rows);
     if (command == NULL || command->opcode == 0)
         return 0;
+    input.level =
+        data[size - 1] % 4 != 0
+            ? ENTRY_LEVEL_KNOWN
+            : ENTRY_LEVEL_OPS + data[size - 1] / 4u % (ENTRY_LEVEL_KNOWN - ENTRY_LEVEL_OPS);
     arguments[input.count++] =
         (struct kv_argument){ (const uint8_t *)command->name, (uint32_t)strlen(command->name) };
     for (size_t i = 1; i < size && input.count < ARGUMENTS_MAX; i++)
@@ -83,6 +85,8 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
     assert(error == NULL ||
            (strncmp(error, "ERR ", 4) == 0 && strstr(error, "not offered") == NULL));
     assert(error != NULL || request.type != REQUEST_OP || kv_op_is_valid(&request.op));
+    assert(error != NULL || request.type != REQUEST_OP ||
+           kv_opcode_level((uint32_t)request.op.opcode) <= input.level);
     return 0;
 }
 
