@@ -127,7 +127,7 @@ struct kv_op_def {
 
     struct op_arguments arguments;
     enum op_number numbers[2];
-    uint16_t options;               /* all option bits that the op accepts, such as ZADD_NX */
+    uint16_t options;               /* all option bits that the op accepts, such as SET_NX */
     uint16_t rivals[OP_RIVALS_MAX]; /* sets of mutually exclusive options, such as NX | XX */
     /* The option that makes a write reply with the old value, as in SET GET. With it, the user needs
      * OP_READS too. Without it, the key may have any type. */
