@@ -112,6 +112,13 @@ struct clients_limits {
     const char *service; /* the service name for Sentinel clients; borrowed; NULL: any name */
 };
 
+/* The longest reply that fits into `memory_bytes` of buffers. The rest is for the overhead of its
+ * blocks, and for the requests and replies that are buffered beside it. */
+static inline uint64_t clients_reply_fitting(uint64_t memory_bytes)
+{
+    return memory_bytes - memory_bytes / 16;
+}
+
 /* Accepts connections from `listener`, which is bound. It borrows the listener until
  * clients_free(), and closes it when it accepts no more, or on failure. Returns NULL on failure,
  * with `code` set (-errno). */

@@ -231,7 +231,7 @@ static const struct kv_reply too_large = {
 
 static bool fits(const struct client *client, const struct kv_reply *answer)
 {
-    return answer->size + OUTPUT_MARGIN <= client->clients->memory_max;
+    return answer->size <= clients_reply_fitting(client->clients->memory_max);
 }
 
 /* Collects all elements of a reply before it is sent. A reply of the text protocol begins with

@@ -98,6 +98,43 @@ uint32_t node_take_room(struct node *node, const struct raft_message *append,
     return fitting;
 }
 
+uint16_t node_room_marks(const struct node *node)
+{
+    const struct os_space *space = &node->disk.space;
+
+    return space->total_bytes == 0
+               ? 0
+               : peer_marks_of_room(storage_room_at_most(node->storage, space->free_bytes));
+}
+
+/* `votes`: RAFT_VOTER or RAFT_OLD_VOTER. A node that is down cannot store the entry either. */
+static bool voters_lack_room(const struct node *node, uint32_t votes, uint64_t entry_bytes)
+{
+    const struct raft_members *members = &node->raft.members;
+    uint32_t voters = 0, up = 0, lacking = 0;
+
+    for (uint32_t i = 0; i < members->count; i++) {
+        if ((members->items[i].votes & votes) == 0)
+            continue;
+        voters++;
+        up += members->items[i].id == node->raft.id;
+        for (const struct node_known *known = node->known; known < node->known + NODE_KNOWN_MAX;
+             known++)
+            if (known->is_linked && known->id == members->items[i].id) {
+                up++;
+                lacking +=
+                    known->summary_ns != 0 && peer_lacks_room(known->summary.marks, entry_bytes);
+            }
+    }
+    return lacking > 0 && up - lacking <= voters / 2;
+}
+
+bool node_majority_lacks_room(const struct node *node, uint64_t entry_bytes)
+{
+    return voters_lack_room(node, RAFT_VOTER, entry_bytes) ||
+           voters_lack_room(node, RAFT_OLD_VOTER, entry_bytes);
+}
+
 /* Estimates the size of the next snapshot: that of the last one, or of the store in memory if that
  * is larger. Before the first snapshot, only the latter is known. */
 static uint64_t next_snapshot_bytes(const struct node *node, const struct storage_stats *stats)

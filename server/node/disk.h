@@ -84,6 +84,10 @@ bool node_has_room_to_win(const struct node *node);
 /* How many of a leader's entries fit, starting with the first. */
 uint32_t node_take_room(struct node *node, const struct raft_message *append,
                         const struct entry *entries);
+/* The marks that tell other nodes how large an entry our disk has room for (peer/summary.h). */
+uint16_t node_room_marks(const struct node *node);
+/* Whether an entry of this size could not commit, because of the room that followers have reported. */
+bool node_majority_lacks_room(const struct node *node, uint64_t entry_bytes);
 /* Checks the free space, unless that was just done, and logs changes. */
 void node_watch_room(struct node *node);
 /* Prepares the next segment of the log, and checks the disk. */

@@ -125,7 +125,7 @@
  *     32     8     term
  *     40     4     leader; 2^32 - 1: none
  *     44     2     role
- *     46     2     marks
+ *     46     2     marks; the upper 7 bits: room on the disk
  *     48     32    indices: last, durable, commit, applied
  *     80     16    keys, bytes of the store
  *     96     24    in the last second: writes, reads, their median and 99th percentile in us,

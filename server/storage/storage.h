@@ -215,6 +215,8 @@ uint64_t storage_first_index(const struct storage *storage);
 bool storage_room(struct storage *storage, size_t size, bool reserved);
 /* Like storage_room(), but makes no room. False only if the last attempt met a shortage. */
 bool storage_expects_room(const struct storage *storage, size_t size);
+/* No larger entry than this fits, if the file system has `free_bytes` left. */
+uint64_t storage_room_at_most(const struct storage *storage, uint64_t free_bytes);
 /* How many of these entries, from the first on, fit in the same way, for a follower of a leader of
  * `term`. No-ops may use the whole reserve, and entries of earlier terms half of it. (Those come
  * before the no-op that opens the leader's term. A follower with a full disk is only sent the

@@ -1,13 +1,16 @@
 #!/usr/bin/env python3
 """Large requests and answers are slow, and disturb nobody. What is too large is refused at once."""
 
+import contextlib
+import http.client
 import itertools
+import json
 import select
 import time
 
 import disks
-from cluster import (CALM, CROWD, Cluster, Settings, check, eventually, make_whole, patience, rss_bytes, run,
-                     set_request)
+from cluster import (CALM, CROWD, HOST, Cluster, Settings, check, eventually, free_ports, make_whole, patience, rss_bytes,
+                     run, set_request)
 from long_work import IS_SHORT, SECONDS, at_scale, watched
 from released import build_released
 from resp import Resp, encode
@@ -148,6 +151,24 @@ def what_is_too_large_is_refused_and_the_connection_stays(build):
         check(client.ask("STRLEN", "k") == b":%d\r\n" % MIB, "the connection stays")
 
 
+def a_reply_that_nearly_fills_the_memory_is_sent_or_refused(build):
+    """Arrays, and single values that were stored with higher limits."""
+    memory = 4 * MIB
+    with Cluster(build, 1) as cluster:
+        with Resp(cluster.start().client_port) as client:
+            client.value("SET", "short", value_of(memory // 128 - 40))
+            client.value("SET", "fits", value_of(memory * 7 // 8))
+            client.value("SET", "full", value_of(memory - 4096))
+        cluster.kill()
+        cluster.settings["Limits"] = {"OutputBytes": memory, "ClientMemoryBytes": memory}
+        cluster.write_config("server.json")
+        with Resp(cluster.start().client_port) as client:
+            check(client.value("GET", "fits") == value_of(memory * 7 // 8), "a value of 7/8 of the memory is sent")
+            check(client.ask("MGET", *["short"] * 119).startswith(b"*119\r\n"), "so is an array of nearly 15/16")
+            for command in ["MGET", *["short"] * 128], ["MGET", "full"], ["GET", "full"]:
+                check(b"ClientMemoryBytes" in client.ask(*command)[:200], f"{command[:2]} is refused by name")
+
+
 def a_leader_takes_all_that_a_follower_has_taken(build):
     """A score takes more bytes between nodes than it did from the client."""
     with watched(build, {"ClientMemoryBytes": 3 * MIB, "OutputBytes": MIB}, keeps_leader=False) as site:
@@ -195,7 +216,39 @@ def a_small_disk_keeps_no_room_for_large_values(build):
                            [is_nearly_full, "no"])
 
 
+def a_write_that_most_disks_have_no_room_for_is_refused(build):
+    """It could not commit, and all later writes would wait behind it."""
+    if reason := disks.refusal():
+        print(f"  left out: {reason}")
+        return
+    with disks.small_disk(10 * MIB) as first, disks.small_disk(10 * MIB) as second, \
+            Cluster(build, 3, CALM, {"SegmentBytes": 2 * MIB}) as cluster:
+        settings, admin_ports = cluster.settings_of(), free_ports(3)
+        for server, port in zip(settings["Servers"], admin_ports):
+            server["AdminPort"] = port
+        cluster.write_config("server.json", settings)
+        leader = cluster.start()
+        for node, place in zip(cluster.followers(), (first, second)):
+            disks.move(node, place)
+            make_whole(cluster)
+
+        def has_all_summaries():
+            with contextlib.closing(http.client.HTTPConnection(HOST, admin_ports[leader.id])) as admin:
+                admin.request("GET", "/cluster")
+                return all("applied_index" in node for node in json.load(admin.getresponse())["nodes"])
+
+        eventually("the followers have reported their room", has_all_summaries)
+        with Resp(leader.client_port, patience(20)) as client:
+            check(client.ask("SET", "k", value_of(3 * MIB)) == OK, "a write that fits is taken")
+            large = value_of(12 * MIB)
+            for command in ["SET", "k", large], ["RPUSH", "l", large], ["EVAL", "redis.call('SET', 'k', ARGV[1])", 0, large]:
+                check(client.ask(*command).startswith(b"-OOM"), f"{command[0]} is refused")
+            check(client.ask("SET", "k", "v") == OK, "other writes go on")
+        cluster.agree()
+
+
 run(a_transaction_has_any_number_of_commands, a_command_has_any_number_of_words, large_values_follow_each_other,
     the_largest_write_is_kept_like_any_other, what_is_too_large_is_refused_and_the_connection_stays,
     a_leader_takes_all_that_a_follower_has_taken, older_nodes_get_nothing_that_they_cannot_take,
-    a_small_disk_keeps_no_room_for_large_values, seconds=SECONDS)
+    a_small_disk_keeps_no_room_for_large_values, a_write_that_most_disks_have_no_room_for_is_refused,
+    a_reply_that_nearly_fills_the_memory_is_sent_or_refused, seconds=SECONDS)

@@ -30,7 +30,7 @@ static uint16_t find_marks(const struct node *node)
         { node->commits.are_stalled, PEER_COMMITS_STALLED },
         { has_listeners(node), PEER_HEARS_EVENTS },
     };
-    uint16_t found = 0;
+    uint16_t found = node_room_marks(node);
 
     for (size_t i = 0; i < sizeof marks / sizeof marks[0]; i++)
         found |= marks[i].is_so ? marks[i].mark : 0;

@@ -72,6 +72,10 @@ const char *node_why_no_room(const struct node *node, size_t size)
 {
     size_t batch_size = node->pending.size + node->scripts.commands.size;
 
+    /* first, since the local check allocates the space */
+    if (size >= PEER_ROOM_UNIT && node_majority_lacks_room(node, size))
+        return "disk: a majority of the nodes has no space for a write of this size: `raftkv "
+               "status` says where";
     if (!storage_room(node->storage, batch_size + size + ENTRY_HEADER_SIZE, false))
         return why_log_is_full(node);
     /* the local disk was checked above */

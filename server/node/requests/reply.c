@@ -78,7 +78,9 @@ uint64_t node_reply_max(const struct node *node)
 {
     const struct config_limits *limits = &node->config->limits;
     const uint64_t half = limits->client_memory_bytes / 2;
+    const uint64_t fitting = clients_reply_fitting(limits->client_memory_bytes);
     const uint64_t most = half < REPLY_BYTES_MAX ? half : REPLY_BYTES_MAX;
+    const uint64_t least = limits->output_bytes < fitting ? limits->output_bytes : fitting;
 
-    return most > limits->output_bytes ? most : limits->output_bytes;
+    return most > least ? most : least;
 }
