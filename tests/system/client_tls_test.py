@@ -12,7 +12,10 @@ import subprocess
 import threading
 import unittest.mock
 
-from cluster import CALM, HOST, Cluster, Connection, Failure, Settings, Workers, check, eventually, patience, run
+from cluster import (CALM, CROWD, HOST, Cluster, Connection, Failure, Settings, Workers, check, default_timing, eventually,
+                     make_whole, patience, run)
+from long_work import IS_SHORT
+from resp import Resp, encode
 
 SETTINGS = {"CertificateFile": "secure/node.crt", "CertificateKeyFile": "secure/node.key"}
 
@@ -90,6 +93,27 @@ def all_bytes_arrive(build):
                 check(b"needs TLS" in other.ask(b"get large\r\n").line, "others hear what is wrong")
             with nodes[0].connect() as other:
                 check(b"-ERR this port needs TLS" in other.ask(b"*1\r\n$4\r\nPING\r\n").line, "also in RESP")
+
+
+def large_requests_pass_an_encrypted_follower(build):
+    """Clients and links speak TLS."""
+    value, count = bytes(range(256)) * ((4 if IS_SHORT else 32) << 12), 30_000 if IS_SHORT else 1_000_000
+    with Cluster(build, 3, CALM if IS_SHORT else default_timing()) as cluster:
+        start(cluster, ClusterKeyFile="secure/cluster.key")
+        make_whole(cluster)
+        leader, follower = cluster.leader(), cluster.followers()[0]
+        eventually("the feature level is raised", lambda: leader.grep("feature level.* level=5 "))
+        before = leader.status()
+        check(before["plain_links"] == "none", "the links are encrypted")
+        with Resp(follower.client_port, patience(60) * CROWD) as client:
+            client.socket = trust(cluster).wrap_socket(client.socket, server_hostname=HOST)
+            check(client.ask("SET", "large", value) == b"+OK\r\n" and client.value("GET", "large") == value, "a value")
+            commands = [["MULTI"], *(["SET", f"key:{i}", i] for i in range(count)), ["GET", "large"], ["EXEC"]]
+            client.send(b"".join(map(encode, commands)))
+            replies = b"".join([b"+OK\r\n", b"+QUEUED\r\n" * (count + 1), b"*%d\r\n" % (count + 1), b"+OK\r\n" * count,
+                                b"$%d\r\n%s\r\n" % (len(value), value)])
+            check(client.exactly(len(replies)) == replies, "a transaction, whose reply has that value")
+        check({status["term"] for status in cluster.agree(60)} == {before["term"]}, "there is no election")
 
 
 def no_client_gets_the_bytes_of_another(build):
@@ -424,7 +448,7 @@ def idle_clients_leave_memory_to_others(build):
 
 
 if __name__ == "__main__":
-    run(all_bytes_arrive, no_client_gets_the_bytes_of_another, nothing_is_lost_at_the_end,
+    run(all_bytes_arrive, large_requests_pass_an_encrypted_follower, no_client_gets_the_bytes_of_another, nothing_is_lost_at_the_end,
         certificates_change_while_clients_come,
         an_expired_certificate_stops_no_cluster, a_certificate_is_a_login, an_old_session_needs_a_valid_certificate,
         clients_move_to_another_authority, a_client_refuses_another_name, who_leaves_while_it_waits_gets_no_element,
