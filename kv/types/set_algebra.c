@@ -5,6 +5,10 @@
 #include "kv/types/elements.h"
 #include "kv/types/set.h"
 
+#define OLD_BYTES_MAX (UINT64_C(1) << 45) /* see may_combine() */
+/* A union copies at least so much in one round, if its sources have that much. */
+#define ROUND_BYTES (UINT64_C(32) << 20)
+
 /* A set or a sorted set that an op combines with others. */
 struct source {
     struct collection_value value;
@@ -129,7 +133,8 @@ static void make_room(const struct sources *sources, uint32_t i, enum kv_type ty
 }
 
 /* Reserves the work for visiting the sets from `sources->from` up to `end`. If too little is left,
- * replies with an error. Below feature level 5, only a total of 2^32 members is refused. */
+ * replies with an error. Below feature level 5, it refuses only what certainly aborted release 0.2.0, which
+ * copied all members at once: 2^32 of them, or more bytes than any machine has. */
 static bool may_combine(const struct kv *kv, const struct op_context *ctx,
                         const struct sources *sources, uint32_t end)
 {
@@ -138,7 +143,7 @@ static bool may_combine(const struct kv *kv, const struct op_context *ctx,
 
     for (uint32_t i = sources->from; i < end; i++)
         make_room(sources, i, sources->list[i].value.type, &all);
-    if (all.count >= UINT32_MAX) {
+    if (all.count >= UINT32_MAX || all.bytes > OLD_BYTES_MAX) {
         work_refuse(ctx, KV_BOUND_WORK);
         return false;
     }
@@ -147,28 +152,68 @@ static bool may_combine(const struct kv *kv, const struct op_context *ctx,
 }
 
 /* A set that is named again adds nothing to a union without scores. An entry below level 5 may name
- * one so often that no memory would hold all copies. */
+ * one so often that to visit all its members would take many minutes. */
 static bool is_repeated(const struct sources *sources, uint32_t i, enum kv_type type)
 {
     return type == KV_TYPE_SET && sources->how == SETS_UNION && i > 0 &&
            sources->list[i].value.bytes == sources->list[i - 1].value.bytes;
 }
 
-/* Visits the members of the sets from `sources->from` up to `end`. */
-static void build(struct sources *sources, uint32_t end, enum kv_type type,
-                  struct collection *result)
+static uint64_t memory_for(const struct set_builder_limits *room)
 {
-    struct set_builder_limits room = { 0 };
-    struct collection set;
+    return room->bytes + room->count * 2 * sizeof(struct keyed);
+}
 
-    for (uint32_t i = sources->from; i < end; i++)
-        if (!is_repeated(sources, i, type))
-            make_room(sources, i, type, &room);
+static void visit_earlier(void *context, const struct element *member)
+{
+    set_builder_add((struct set_builder *)context, member);
+}
+
+/* Builds `result` from the members of `earlier`, and those of the next sets before `end`: of all, or of enough
+ * to outweigh the copy of `earlier`. */
+static void build_round(struct sources *sources, uint32_t end, bool takes_all,
+                        const struct collection *earlier, struct collection *result)
+{
+    const enum kv_type type = earlier->type;
+    struct set_builder_limits room = { collection_count(earlier), collection_bytes(earlier) };
+    const uint64_t enough = takes_all ? UINT64_MAX : ROUND_BYTES + 2 * memory_for(&room);
+    struct collection set;
+    uint32_t to = sources->from;
+
+    for (; to < end && memory_for(&room) < enough; to++)
+        if (!is_repeated(sources, to, type))
+            make_room(sources, to, type, &room);
     set_builder_start(&sources->members, sources->pages, type, &room);
-    for (; sources->from < end; sources->from++)
+    collection_each(earlier, visit_earlier, &sources->members);
+    for (; sources->from < to; sources->from++)
         if (!is_repeated(sources, sources->from, type))
             collection_each(open_set(sources, sources->from, &set), visit, sources);
     set_builder_end(&sources->members, sources->scores, result);
+}
+
+/* Visits the members of the sets from `sources->from` up to `end`. An entry below level 5 may unite sets
+ * that share their members so often that no memory would hold a copy of each. So it builds in rounds,
+ * which gives the same scores. Later entries have been admitted with the memory for one round of all. */
+static void build(const struct kv *kv, struct sources *sources, uint32_t end, enum kv_type type,
+                  struct collection *result)
+{
+    struct collection_value value = { type, false, (const uint8_t *)"", 0 };
+    uint8_t bytes[sizeof result->buffer];
+    struct collection earlier;
+
+    for (;;) {
+        const uint64_t pages_bytes = sources->pages->memory.bytes;
+        collection_open(&earlier, sources->pages, &value);
+        build_round(sources, end, kv->store->limits.is_level_5, &earlier, result);
+        if (value.is_large) {
+            collection_drop(sources->pages, &value);
+            pages_shrink_to(sources->pages, pages_bytes);
+        }
+        if (sources->from == end)
+            return;
+        value = collection_value(result);
+        value.bytes = memcpy(bytes, value.bytes, value.size);
+    }
 }
 
 /* A union visits the members of all sets; an intersection or difference only those of one. */
@@ -185,7 +230,7 @@ bool sets_combine(const struct kv *kv, const struct op_context *ctx, uint32_t fi
     const uint32_t end = sources.how == SETS_UNION ? sources.count : sources.from + 1;
     const bool is_allowed = may_combine(kv, ctx, &sources, end);
     if (is_allowed)
-        build(&sources, end, has_scores ? KV_TYPE_ZSET : KV_TYPE_SET, result);
+        build(kv, &sources, end, has_scores ? KV_TYPE_ZSET : KV_TYPE_SET, result);
     close_sources(&sources);
     return is_allowed;
 }

@@ -9,6 +9,9 @@
 #include "server/node/effects.h"
 #include "server/node/state.h"
 
+/* What an entry may take beyond StoreBytes without a warning: the first key of each database needs tables. */
+#define STORE_FIRST_BYTES (32u << 20)
+
 /* -- Applying ---------------------------------------------------------------------------------- */
 
 static void on_message(void *context, const struct kv_message *message)
@@ -256,6 +259,39 @@ static void tell_changes(struct node *node)
         node_key_changed(node, 0, &name);
 }
 
+/* An entry of release 0.2.0 may need any amount of memory. The kernel may end the process without a failed
+ * allocation, so the entry is named early too. */
+static void on_shortage(void *owner, bool has_failed)
+{
+    struct node *node = owner;
+
+    logger_write(&node->logger, has_failed ? LOGGER_ERROR : LOGGER_WARN,
+                 has_failed ? "out of memory while applying an entry"
+                            : "an entry needs more memory than StoreBytes",
+                 "index=%" PRIu64
+                 " hint=\"each start applies it again: give this node more memory or swap\"",
+                 node->applied_index + 1);
+}
+
+/* Tells the store's allocator which entry is being applied. */
+static void begin_source(struct node *node, const struct entry *entry)
+{
+    struct store_source *source = &node->store_source;
+
+    source->shared = entry->shared;
+    source->size = entry->size;
+    source->on_shortage = on_shortage;
+    source->owner = node;
+    source->room = (int64_t)(node->config->limits.store_bytes + STORE_FIRST_BYTES);
+}
+
+static void end_source(struct store_source *source)
+{
+    source->shared = NULL;
+    source->size = 0;
+    source->on_shortage = NULL;
+}
+
 static void apply_entry(struct node *node, const struct entry *entry)
 {
     struct pending_list none = { 0 };
@@ -281,11 +317,9 @@ static void apply_entry(struct node *node, const struct entry *entry)
         apply_level(node, entry);
         break;
     case ENTRY_COMMANDS:
-        node->store_source.shared = entry->shared;
-        node->store_source.size = entry->size;
+        begin_source(node, entry);
         apply_commands(node, entry, requests);
-        node->store_source.shared = NULL;
-        node->store_source.size = 0;
+        end_source(&node->store_source);
         break;
     default:
         fail_to_apply(node, entry, "its kind is unknown to this version: start a newer version");

@@ -189,7 +189,8 @@ static int load_snapshot(struct node *node, const struct node_listener *listener
 
     if (reader == NULL)
         return error->code;
-    struct image_loader *loader = image_load_new(reader, &header, &node_store_allocator, error);
+    const struct kv_allocator allocator = node_store_allocator_from(&node->store_source);
+    struct image_loader *loader = image_load_new(reader, &header, &allocator, error);
     if (loader == NULL)
         return error->code;
     int code =
@@ -210,6 +211,7 @@ static int apply_log(struct node *node, uint64_t last_index, const struct node_l
     uint64_t of = storage_span(node->storage, first, last_index);
 
     node->failure = error;
+    node->logger = (struct logger){ .os = node->os, .level = LOGGER_WARN };
     node->raft.commit_index = last_index;
     while (node->phase != NODE_FAILED && node->applied_index < last_index) {
         node->now_ns = os_now_ns(node->os);

@@ -11,23 +11,37 @@
 /* -- Memory of the store ----------------------------------------------------------------------- */
 
 /* Applying an entry cannot fail, or replicas would differ. Limits are checked before a command
- * enters the log, and a node that runs out of memory stops. */
+ * enters the log, and a node that runs out of memory stops. `source` may be NULL. */
+static _Noreturn void run_out(const struct store_source *source)
+{
+    if (source != NULL && source->on_shortage != NULL)
+        source->on_shortage(source->owner, true);
+    abort();
+}
+
+static void count_taken(struct store_source *source, size_t size)
+{
+    source->room -= (int64_t)size;
+    if (source->room >= 0 || source->on_shortage == NULL)
+        return;
+    source->on_shortage(source->owner, false);
+    source->room = INT64_MAX / 2; /* once is enough */
+}
+
 static void *store_alloc(void *context, size_t size)
 {
-    (void)context;
     void *memory = malloc(size);
     if (memory == NULL)
-        abort();
+        run_out(context);
     return memory;
 }
 
 static void *store_resize(void *context, void *memory, size_t size, size_t new_size)
 {
-    (void)context;
     (void)size;
     void *resized = realloc(memory, new_size);
     if (resized == NULL)
-        abort();
+        run_out(context);
     return resized;
 }
 
@@ -79,9 +93,10 @@ static bool is_ready(struct store_source *source, const void *memory)
 static void *store_alloc_ready(void *context, size_t size)
 {
     struct store_source *source = context;
-    void *memory = store_alloc(NULL, size);
+    void *memory = store_alloc(source, size);
     if (size < PREFAULT_BYTES_MIN)
         return memory;
+    count_taken(source, size);
     /* Steps count all the same: where malloc() puts a block must not change a simulated run. */
     const bool has_pages = is_ready(source, memory) && size <= STEPS_PIECE_BYTES;
     for (size_t at = 0, piece; at < size; at += piece) {
@@ -95,8 +110,10 @@ static void *store_alloc_ready(void *context, size_t size)
 static void store_release_ready(void *context, void *memory, size_t size)
 {
     struct store_source *source = context;
-    if (size >= PREFAULT_BYTES_MIN)
+    if (size >= PREFAULT_BYTES_MIN) {
         source->ready[source->ready_last++ % STORE_READY_MAX] = (uintptr_t)memory;
+        source->room += (int64_t)size;
+    }
     free(memory);
 }
 

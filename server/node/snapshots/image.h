@@ -27,6 +27,11 @@ struct store_source {
     struct steps steps;    /* how the store breathes */
     struct shared *shared; /* the buffer; NULL: values must be copied */
     size_t size;
+    /* While an entry is applied: called once when the entry has taken more than `room` bytes, and before
+     * the process aborts because an allocation has failed. Otherwise NULL. */
+    void (*on_shortage)(void *owner, bool has_failed);
+    void *owner;
+    int64_t room;
     /* Addresses of larger blocks that were freed last. malloc() often returns them again, and their
      * pages are still there. */
     uintptr_t ready[STORE_READY_MAX];
