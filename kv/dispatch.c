@@ -174,14 +174,51 @@ struct kv_key kv_op_key(const uint8_t *bytes)
     };
 }
 
+enum { IS_NOTED = 1, HAS_WRITE = 2, HAS_COPY = 4 }; /* `contents` of struct kv_op */
+
 bool kv_op_is_write(const struct kv_op *op)
 {
-    return kv_op_is_multi(op) ? multi_has(op, kv_op_is_write) : def_of(op->opcode)->apply != NULL;
+    if (!kv_op_is_multi(op))
+        return def_of(op->opcode)->apply != NULL;
+    return op->contents != 0 ? (op->contents & HAS_WRITE) != 0
+                             : multi_has(op, kv_op_is_write, NULL);
 }
 
 bool kv_op_copies(const struct kv_op *op)
 {
-    return kv_op_is_multi(op) ? multi_has(op, kv_op_copies) : kv_op_has_flag(op, OP_COPIES);
+    if (!kv_op_is_multi(op))
+        return kv_op_has_flag(op, OP_COPIES);
+    return op->contents != 0 ? (op->contents & HAS_COPY) != 0 : multi_has(op, kv_op_copies, NULL);
+}
+
+void kv_op_note_contents(struct kv_op *op, const struct kv_breath *breath)
+{
+    assert(kv_op_is_multi(op));
+    op->contents = IS_NOTED | (multi_has(op, kv_op_is_write, breath) ? HAS_WRITE : 0) |
+                   (multi_has(op, kv_op_copies, breath) ? HAS_COPY : 0);
+}
+
+/* The price of a key or an element, for ops that have none of their own. */
+static uint32_t usual_work(const struct kv_op_def *def)
+{
+    if ((def->types & (OP_TYPE_ZSET | OP_TYPE_STREAM)) != 0)
+        return 2 * WORK_CHANGE;
+    return (def->types & (OP_TYPE_LIST | OP_TYPE_SET | OP_TYPE_HASH)) != 0 ? WORK_CHANGE : WORK_KEY;
+}
+
+uint64_t kv_op_fixed_work(const struct kv_op *op, const struct kv_breath *breath)
+{
+    if (kv_op_is_multi(op))
+        return multi_fixed_work(op, breath);
+    const struct kv_op_def *def = def_of(op->opcode);
+    const struct op_arguments *arguments = &def->arguments;
+    const uint32_t first = (uint32_t)arguments->keys + arguments->values;
+    const uint32_t size = def == &unknown || arguments->optional == OP_MANY ? 1 : arguments->repeat;
+    const uint64_t groups = size > 0 && op->count > first + size ? (op->count - first) / size : 1;
+
+    if (def->work.once == 0 && def->work.each == 0)
+        return groups * usual_work(def);
+    return def->work.once + groups * def->work.each;
 }
 
 bool kv_op_hits_expired_key(const struct kv *kv, const struct kv_op *op, uint64_t clock_ms)
@@ -321,7 +358,7 @@ void kv_ask(const struct kv *kv, const struct kv_op *op, uint64_t clock_ms,
                               NULL };
     struct found first;
 
-    assert(def != &unknown && !kv_op_is_write(op));
+    assert(def->read != NULL);
     if (listener != NULL && types_fit(database, &ctx, &first) && may_read(database, &ctx))
         def->read(database, &ctx);
 }

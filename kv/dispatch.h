@@ -45,6 +45,8 @@ struct kv_key kv_op_key(const uint8_t *bytes);
 bool kv_op_is_write(const struct kv_op *op);
 /* Whether the op, or one within a transaction, copies stored values (OP_COPIES). */
 bool kv_op_copies(const struct kv_op *op);
+/* Walks a transaction once, so that those two need not: to walk millions of ops takes long. */
+void kv_op_note_contents(struct kv_op *op, const struct kv_breath *breath);
 /* Whether the op names a key that expires by `clock_ms`, and only exists because the last applied
  * clock is older. */
 bool kv_op_hits_expired_key(const struct kv *kv, const struct kv_op *op, uint64_t clock_ms);
@@ -53,6 +55,18 @@ bool kv_op_hits_expired_key(const struct kv *kv, const struct kv_op *op, uint64_
 uint32_t kv_op_blocking_keys(const struct kv_op *op);
 /* Whether the op takes an element that clients may wait for, and gives it to another key: BLMOVE. */
 bool kv_op_moves_element(const struct kv_op *op);
+
+/* The work that follows from the op's bytes alone (kv/op/work.h). The op need not be valid; one with an
+ * unknown opcode, such as a script, pays for each argument. */
+uint64_t kv_op_fixed_work(const struct kv_op *op, const struct kv_breath *breath);
+/* No op of fewer bytes has more fixed work than a quarter of KV_WORK_MAX. */
+#define KV_OP_HUGE_SIZE (1u << 20)
+/* By how much a transaction with this fixed work lowers the bound on the work that depends on the data. At
+ * least a quarter of that is left. */
+static inline uint64_t kv_work_excess(uint64_t fixed_work)
+{
+    return fixed_work > KV_WORK_MAX / 4 ? fixed_work - KV_WORK_MAX / 4 : 0;
+}
 
 /* The op's cost if it is applied after the writes `in_flight`, which may be NULL. */
 void kv_op_cost(const struct kv *kv, const struct kv_op *op, const struct kv_in_flight *in_flight,

@@ -35,10 +35,12 @@ bool multi_is_valid(const struct kv_op *op, const struct kv_breath *breath)
 
     if (op->numbers[0] > op->count / 2)
         return false;
-    for (int64_t i = 0; i < op->numbers[0]; i++)
+    for (int64_t i = 0; i < op->numbers[0]; i++) {
         if (!kv_op_next(op, &offset, &argument) || argument.size > KV_KEY_SIZE_MAX ||
             !kv_op_next(op, &offset, &argument) || !is_watched_version(&argument))
             return false;
+        op_breathe_at(breath, offset, &due);
+    }
     while (kv_op_next(op, &offset, &argument)) {
         if (!is_valid_inner(&argument, breath))
             return false;
@@ -72,13 +74,22 @@ static bool next_watched(const struct kv_op *op, struct watched *watched)
     return true;
 }
 
-static void skip_watched(const struct kv_op *op, size_t *offset)
+/* Returns the offset of the first op. */
+static size_t skip_watched(const struct kv_op *op, const struct kv_breath *breath)
 {
     struct kv_argument skipped;
+    size_t offset = 0, due = KV_BREATH_BYTES;
 
-    *offset = 0;
-    for (int64_t i = 0; i < 2 * op->numbers[0]; i++)
-        (void)kv_op_next(op, offset, &skipped);
+    for (int64_t i = 0; i < 2 * op->numbers[0] && kv_op_next(op, &offset, &skipped); i++)
+        op_breathe_at(breath, offset, &due);
+    return offset;
+}
+
+static struct kv_breath breath_of(const struct kv *kv)
+{
+    const struct kv_allocator *allocator = &kv->items.pages->memory.allocator;
+
+    return (struct kv_breath){ allocator->breathe, allocator->context };
 }
 
 static bool next_inner(const struct kv_op *op, size_t *offset, struct kv_op *inner)
@@ -91,26 +102,40 @@ uint32_t kv_op_argument_count(const struct kv_op *op)
 {
     uint32_t words = op->count;
     struct kv_op inner;
-    size_t offset;
 
     if (op->opcode != KV_OP_MULTI)
         return words;
-    skip_watched(op, &offset);
+    size_t offset = skip_watched(op, NULL);
     while (next_inner(op, &offset, &inner))
         words += inner.count;
     return words;
 }
 
-bool multi_has(const struct kv_op *op, bool (*is_wanted)(const struct kv_op *inner))
+bool multi_has(const struct kv_op *op, bool (*is_wanted)(const struct kv_op *inner),
+               const struct kv_breath *breath)
 {
     struct kv_op inner;
-    size_t offset;
+    size_t offset = skip_watched(op, breath), due = KV_BREATH_BYTES;
 
-    skip_watched(op, &offset);
-    while (next_inner(op, &offset, &inner))
+    while (next_inner(op, &offset, &inner)) {
         if (is_wanted(&inner))
             return true;
+        op_breathe_at(breath, offset, &due);
+    }
     return false;
+}
+
+uint64_t multi_fixed_work(const struct kv_op *op, const struct kv_breath *breath)
+{
+    uint64_t work = (uint64_t)op->numbers[0] * WORK_KEY;
+    struct kv_op inner;
+    size_t offset = skip_watched(op, breath), due = KV_BREATH_BYTES;
+
+    while (next_inner(op, &offset, &inner)) {
+        work += kv_op_is_multi(&inner) ? 0 : kv_op_fixed_work(&inner, NULL);
+        op_breathe_at(breath, offset, &due);
+    }
+    return work;
 }
 
 bool multi_hits_expired_key(const struct kv *kv, const struct kv_op *op, uint64_t clock_ms)
@@ -121,9 +146,11 @@ bool multi_hits_expired_key(const struct kv *kv, const struct kv_op *op, uint64_
     while (next_watched(op, &watched))
         if (op_expires_by(kv_database(kv, watched.database), &watched.key, clock_ms))
             return true;
-    while (next_inner(op, &watched.offset, &inner))
+    while (next_inner(op, &watched.offset, &inner)) {
         if (kv_op_hits_expired_key(kv, &inner, clock_ms))
             return true;
+        kv_step(kv, 0);
+    }
     return false;
 }
 
@@ -149,6 +176,15 @@ static bool begin(const struct kv *kv, const struct op_context *ctx, size_t *off
     return true;
 }
 
+/* What a huge transaction takes from the bound on the work that depends on the data. */
+static uint64_t excess_of(const struct kv *kv, const struct kv_op *op)
+{
+    if (kv_op_size(op) < KV_OP_HUGE_SIZE)
+        return 0;
+    const struct kv_breath breath = breath_of(kv);
+    return kv_work_excess(multi_fixed_work(op, &breath));
+}
+
 static void exec_all(struct kv *kv, const struct op_context *ctx)
 {
     struct kv_op inner;
@@ -156,6 +192,7 @@ static void exec_all(struct kv *kv, const struct op_context *ctx)
 
     if (!begin(kv, ctx, &offset))
         return;
+    work_count(kv, ctx, excess_of(kv, ctx->op));
     while (next_inner(ctx->op, &offset, &inner)) {
         kv_op_apply(kv, &inner, ctx->listener);
         kv_step(kv, 0);
@@ -173,7 +210,7 @@ static void exec_read(const struct kv *kv, const struct op_context *ctx)
     if (!begin(kv, ctx, &offset))
         return;
     const struct kv_listener counting = reply_count_begin(store, ctx->listener);
-    store->read_work = 0;
+    store->read_work = excess_of(kv, ctx->op);
     while (next_inner(ctx->op, &offset, &inner)) {
         kv_ask(kv, &inner, ctx->clock_ms, &counting);
         kv_step(kv, 0);
@@ -190,9 +227,9 @@ static void exec_cost(const struct estimate *estimate)
     struct kv_cost *cost = estimate->cost, one;
     struct kv_op inner;
     uint32_t count = 0;
-    size_t offset;
+    const struct kv_breath breath = breath_of(estimate->kv);
+    size_t offset = skip_watched(estimate->op, &breath);
 
-    skip_watched(estimate->op, &offset);
     while (!cost_is_too_long(estimate, 0) && next_inner(estimate->op, &offset, &inner)) {
         if (++count % STEP_OPS == 0)
             memory_steps(&estimate->kv->items.pages->memory, STEP_OPS);

@@ -17,5 +17,7 @@ uint32_t kv_op_argument_count(const struct kv_op *op);
 
 /* For dispatch.c: these check each op within a transaction. */
 bool multi_is_valid(const struct kv_op *op, const struct kv_breath *breath);
-bool multi_has(const struct kv_op *op, bool (*is_wanted)(const struct kv_op *inner));
+bool multi_has(const struct kv_op *op, bool (*is_wanted)(const struct kv_op *inner),
+               const struct kv_breath *breath);
+uint64_t multi_fixed_work(const struct kv_op *op, const struct kv_breath *breath);
 bool multi_hits_expired_key(const struct kv *kv, const struct kv_op *op, uint64_t clock_ms);

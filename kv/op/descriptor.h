@@ -115,6 +115,14 @@ struct op_wakes {
     uint32_t (*count)(const struct kv_op *op);
 };
 
+/* The op's fixed work (kv/op/work.h), in about nanoseconds: what it takes on large or awkward values,
+ * apart from the work that it asks for when it runs. Part of what a log means. If both fields are 0,
+ * `each` is the usual price of its type. */
+struct op_work {
+    uint16_t once;
+    uint16_t each; /* for each repeated group of arguments, and at least once */
+};
+
 #define OP_RIVALS_MAX 3
 struct kv_op_def {
     const char *name; /* the op's name in metrics and log messages; NULL: no client sends this op */
@@ -140,6 +148,7 @@ struct kv_op_def {
     op_write_fn *apply;
     op_read_fn *read;
     op_cost_fn *cost;
+    struct op_work work;
     /* For OP_LARGE_REPLY: a loose bound on the reply's size, cheaper to compute than `cost`. */
     uint64_t (*quick_reply_bound)(const struct kv *kv, const struct op_context *ctx);
 

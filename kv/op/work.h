@@ -1,23 +1,28 @@
-/* The bounds on what one entry computes, and on what one request gets as its reply.
+/* The bounds on what one entry computes, and on the size of a reply. Work is counted in about nanoseconds.
  *
- * Most ops take time in proportion to their own bytes, which the log limits. Others depend on what
- * their keys hold: a few bytes can ask for the union of a large set with itself, a million times.
- * Only the state in which such an op is executed shows how much work it is. So it asks here,
- * before it changes anything:
+ * The *fixed work* of a request follows from its bytes alone: each command has a price in its descriptor,
+ * for itself or for each key or element that it names (kv_op_fixed_work()). A request with more than
+ * KV_WORK_MAX of it is refused as a whole, before it enters the log.
+ *
+ * Other work *depends on the data*: a few bytes can ask for the union of a large set with itself, a
+ * million times. Only the store in which such an op is executed shows how much that is. So the op asks
+ * here, before it changes anything:
  *
  *     if (!work_take(kv, ctx, count * WORK_MEMBER))
- *         return;                                       it has replied KV_TOO_MUCH
+ *         return;                                       it has replied with KV_TOO_MUCH
  *
- * The writes of one entry share KV_WORK_MAX. Whether one is refused is part of what the log means.
- * So its work is computed from counts and sizes of elements, never from pages or other memory, in
- * which nodes differ; and the prices below never change. They are about nanoseconds.
+ * The writes of one entry share KV_WORK_MAX of that, less the kv_work_excess() of a huge transaction.
+ * Whether a write is refused is part of what the log means. So its work is computed from counts and
+ * sizes of elements, never from pages or other memory, in which nodes differ; and no price ever changes.
  *
- * What is removed was added before, so removing mostly needs no price. But COPY adds a collection
- * at once: it pays as if it walked it.
+ * DEL, LTRIM and XTRIM drop whole pages, which are freed later, so they need not ask. COPY shares pages,
+ * but pays for a walk: what it has copied may be removed one by one.
  *
- * Reads change nothing, and only the node that is asked executes them. So they have their own
- * KV_WORK_MAX: each one, or together those in the transactions of one entry. Their replies are
- * limited by that node's setting (struct kv_limits). */
+ * Only the node that replies executes a read. So each read has a KV_WORK_MAX of its own, and those in
+ * the transactions of one entry share KV_ENTRY_READ_WORK_MAX. Replies are limited by that node's setting
+ * (struct kv_limits).
+ *
+ * By these prices, an entry takes 26 s at most. tests/bench/kv_work_bench.c compares prices with times. */
 #pragma once
 
 #include "kv/op/context.h"
@@ -26,8 +31,9 @@
 #define WORK_LOOK 256u    /* to look for a key, or for a member in a set */
 #define WORK_MEMBER 512u  /* to put a member into a new set, besides WORK_BYTE for each byte */
 #define WORK_BYTE 4u      /* to copy, hash and store a byte */
+#define WORK_KEY 1024u    /* to read or write a short string among millions of keys */
 #define WORK_CHANGE 2048u /* to change an element somewhere in a large collection */
-/* An op with so little work is never refused: the size of an entry limits how many there are. */
+/* An op with so little work is never refused: the bound on fixed work limits how many there are. */
 #define WORK_SHORT 4096u
 
 /* How much work the op may still do before it is refused. */
@@ -66,6 +72,13 @@ static inline uint64_t work_to_look(uint64_t count, uint64_t bytes, uint64_t oth
 static inline uint64_t work_to_walk(uint64_t count, uint64_t bytes)
 {
     return count * WORK_ELEMENT + bytes / 4;
+}
+
+/* The work to take a range of members out of a large sorted set's index of names. A short range goes
+ * member by member. After a longer one the index is cleaned later, or rebuilt if few members are left. */
+static inline uint64_t work_to_unindex(uint64_t count)
+{
+    return (count < 128 ? count : 128) * WORK_CHANGE;
 }
 
 /* -- Replies ----------------------------------------------------------------------------------- */

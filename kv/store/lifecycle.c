@@ -81,7 +81,7 @@ void kv_begin(struct kv *kv, uint64_t clock_ms)
     if (clock_ms > store->clock_ms)
         store->clock_ms = clock_ms;
     store->work_before = store->work;
-    store->read_work = 0;
+    store->read_work = KV_WORK_MAX - KV_ENTRY_READ_WORK_MAX;
     if (store->pages.shared == 0)
         store->copied_bytes = 0;
     for (int i = 0; i < KV_EXPIRE_MAX; i++) {

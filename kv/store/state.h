@@ -95,7 +95,7 @@ struct store {
     struct kv_limits limits;
     /* the work of all writes so far, and of those before the current entry (kv/op/work.h) */
     uint64_t work, work_before;
-    uint64_t read_work;                 /* work of the reads in this entry's transactions */
+    uint64_t read_work;                 /* reads in a transaction fail once this is KV_WORK_MAX */
     const struct kv_listener *counted;  /* the listener whose reply is being measured; or NULL */
     uint64_t reply_bytes;               /* the size of that reply so far */
     const struct kv_observer *observer; /* gets notifications; or NULL */

@@ -40,10 +40,11 @@ void kv_count_keys(const struct kv *kv, uint32_t number, uint64_t *keys, uint64_
 bool kv_has_cleared(const struct kv *kv);
 void kv_free_cleared(struct kv *kv, uint32_t blocks);
 
-/* The most work that the writes of one entry may do, and also one read: about 17 s (kv/op/work.h).
- * Work in proportion to the entry's own bytes is not counted. All nodes must agree on this
- * number. */
+/* The most work that depends on the data, for the writes of one entry or for one read; and the most fixed
+ * work of one request: about 17 s (kv/op/work.h). All nodes must agree on this number. */
 #define KV_WORK_MAX (UINT64_C(1) << 34)
+/* The bound for the reads within the transactions of one entry. */
+#define KV_ENTRY_READ_WORK_MAX (KV_WORK_MAX / 4)
 
 /* Limits on ops, which hold until they are set again. A new store is below feature level 5, and has
  * no limit on replies. */

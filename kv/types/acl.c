@@ -232,7 +232,8 @@ static void users_cost(const struct estimate *estimate)
 /* ACL_SETUSER username rule… (kv/types/acl.h) -> OK. */
 OP_DEFINE(ACL_SETUSER, LEVEL(4), ACL(OP_WITHOUT_KEYS), .name = "acl_setuser",
           .flags = OP_CHANGES_USERS, .arguments = { .values = 1, .optional = KV_USER_WORDS_MAX },
-          .is_valid = users_are_valid, .apply = acl_setuser, .cost = users_cost);
+          .is_valid = users_are_valid, .apply = acl_setuser, .cost = users_cost,
+          .work = { .once = 32768 });
 
 static void store_default(struct kv *users)
 {

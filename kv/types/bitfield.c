@@ -135,7 +135,7 @@ static void bitfield_ro(const struct kv *kv, const struct op_context *ctx)
 /* BITFIELD_RO key field… (kv/types/bitfield.h) -> array of the fields' values. */
 OP_DEFINE(BITFIELD_RO, LEVEL(3), ACL(OP_READS), .name = "bitfield_ro", .types = OP_TYPE_STRING,
           .arguments = { .keys = 1, .optional = OP_MANY }, .is_valid = fields_are_valid,
-          .read = bitfield_ro, .cost = cost_numbers);
+          .read = bitfield_ro, .cost = cost_numbers, .work = { .each = 4096 });
 
 static bool fields_change(const struct kv_op *op, const struct kv_item *item)
 {
@@ -261,4 +261,4 @@ static void bitfield_cost(const struct estimate *estimate)
 OP_DEFINE(BITFIELD, LEVEL(3), ACL(OP_UPDATES), .name = "bitfield", .types = OP_TYPE_STRING,
           .flags = OP_DENYOOM, .arguments = { .keys = 1, .optional = OP_MANY },
           .options = KV_IN_PARTS, .is_valid = fields_are_valid, .apply = bitfield,
-          .cost = bitfield_cost, .event = { KV_EVENT_STRING, "setbit" });
+          .cost = bitfield_cost, .work = { .each = 4096 }, .event = { KV_EVENT_STRING, "setbit" });

@@ -57,7 +57,8 @@ static void hincrby(struct kv *kv, const struct op_context *ctx)
 /* HINCRBY key field; increment -> the sum. */
 OP_DEFINE(HINCRBY, LEVEL(4), ACL(OP_UPDATES), .name = "hincrby", .types = OP_TYPE_HASH,
           .flags = OP_DENYOOM, .arguments = { .keys = 1, .values = 1 }, .numbers = { OP_INTEGER },
-          .apply = hincrby, .cost = cost_put, .event = { KV_EVENT_HASH, "hincrby" });
+          .apply = hincrby, .cost = cost_put, .work = { .once = 4096 },
+          .event = { KV_EVENT_HASH, "hincrby" });
 
 static void hincrbyfloat(struct kv *kv, const struct op_context *ctx)
 {
@@ -78,7 +79,7 @@ static void hincrbyfloat(struct kv *kv, const struct op_context *ctx)
 /* HINCRBYFLOAT key field increment -> the sum, as a string. */
 OP_DEFINE(HINCRBYFLOAT, LEVEL(4), ACL(OP_UPDATES), .name = "hincrbyfloat", .types = OP_TYPE_HASH,
           .flags = OP_DENYOOM, .arguments = { .keys = 1, .values = 2 }, .apply = hincrbyfloat,
-          .cost = cost_put, .event = { KV_EVENT_HASH, "hincrbyfloat" });
+          .cost = cost_put, .work = { .once = 4096 }, .event = { KV_EVENT_HASH, "hincrbyfloat" });
 
 static void reply_length(const struct op_context *ctx, const struct element *found)
 {

@@ -9,8 +9,13 @@ static bool may_copy(const struct kv *kv, const struct op_context *ctx, const st
 {
     const struct collection_value value = kv_collection_of(item);
     const struct collection_sums sums = collection_sums(&value);
-    const uint64_t work = ctx->op->opcode == KV_OP_COPY ? work_to_walk(sums.count, sums.bytes) : 0;
+    uint64_t work = 0;
 
+    if (ctx->op->opcode == KV_OP_COPY)
+        work = work_to_walk(sums.count, sums.bytes);
+    if (ctx->op->opcode == KV_OP_COPY &&
+        value.type == KV_TYPE_ZSET) /* its next write may rebuild the index */
+        work += work_to_unindex(sums.count);
     return work_take(kv, ctx, work + (uint64_t)item->value_size * WORK_BYTE);
 }
 
@@ -117,8 +122,11 @@ static void copy(struct kv *kv, const struct op_context *ctx)
 static void copy_cost(const struct estimate *estimate)
 {
     const struct kv_item item = passes_key(estimate);
+    const struct collection_value value = kv_collection_of(&item);
 
     estimate->cost->work += estimate->cost->moved_weight / 2;
+    if (value.type == KV_TYPE_ZSET)
+        estimate->cost->work += work_to_unindex(collection_sums(&value).count);
     estimate->cost->memory_bytes = estimate->cost->longest + estimate->second.size +
                                    COST_ITEM_BYTES + kv_pages_size(estimate->kv, &item) +
                                    cost_copies(estimate, 1);

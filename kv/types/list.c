@@ -76,7 +76,7 @@ static uint32_t lpush_count(const struct kv_op *op)
 OP_DEFINE(LPUSH, LEVEL(4), ACL(OP_WRITES), .name = "lpush", .types = OP_TYPE_LIST,
           .flags = OP_DENYOOM, .arguments = { .keys = 1, .repeat = 1 }, .numbers = { OP_TIME },
           .options = LIST_RIGHT | LPUSH_XX | KV_AT_TIME, .rivals = { KV_AT_TIME }, .apply = lpush,
-          .cost = cost_put, .notify = lpush_notify,
+          .cost = cost_put, .work = { .each = 1024 }, .notify = lpush_notify,
           .wakes = { .on = OP_ON_LIST, .count = lpush_count });
 
 /* Replies with up to `wanted` elements from one end of the list, and removes them. */
@@ -252,7 +252,7 @@ static void lmove_notify(const struct kv *kv, const struct kv_op *op, const stru
 OP_DEFINE(LMOVE, LEVEL(4), ACL(OP_UPDATES, OP_WRITES), .name = "lmove", .types = OP_TYPE_LIST,
           .flags = OP_DENYOOM | OP_COPIES | OP_NEEDS_SOURCE, .arguments = { .keys = 2 },
           .options = LIST_RIGHT | LMOVE_TO_RIGHT, .apply = lmove, .cost = lmove_cost,
-          .notify = lmove_notify, .blocks = { .on = OP_ON_LIST },
+          .work = { .once = 32768 }, .notify = lmove_notify, .blocks = { .on = OP_ON_LIST },
           .wakes = { .on = OP_ON_LIST, .key = 1 });
 
 /* -- By index ---------------------------------------------------------------------------------- */
@@ -282,7 +282,8 @@ static void lset(struct kv *kv, const struct op_context *ctx)
 /* LSET key element; index (negative: from the tail) -> OK. */
 OP_DEFINE(LSET, LEVEL(4), ACL(OP_WRITES), .name = "lset", .types = OP_TYPE_LIST,
           .flags = OP_DENYOOM, .arguments = { .keys = 1, .values = 1 }, .numbers = { OP_INTEGER },
-          .apply = lset, .cost = cost_put, .event = { KV_EVENT_LIST, "lset" });
+          .apply = lset, .cost = cost_put, .work = { .once = 24576 },
+          .event = { KV_EVENT_LIST, "lset" });
 
 static void ltrim(struct kv *kv, const struct op_context *ctx)
 {
@@ -301,7 +302,7 @@ static void ltrim(struct kv *kv, const struct op_context *ctx)
 /* LTRIM key; start, stop -> OK. */
 OP_DEFINE(LTRIM, LEVEL(4), ACL(OP_WRITES), .name = "ltrim", .types = OP_TYPE_LIST,
           .arguments = { .keys = 1 }, .numbers = { OP_INTEGER, OP_INTEGER }, .apply = ltrim,
-          .cost = cost_remove, .event = { KV_EVENT_LIST, "ltrim" });
+          .cost = cost_remove, .work = { .once = 12288 }, .event = { KV_EVENT_LIST, "ltrim" });
 
 static void lindex(const struct kv *kv, const struct op_context *ctx)
 {
@@ -553,7 +554,8 @@ static void linsert_cost(const struct estimate *estimate)
  * is. */
 OP_DEFINE(LINSERT, LEVEL(4), ACL(OP_WRITES), .name = "linsert", .types = OP_TYPE_LIST,
           .flags = OP_DENYOOM, .arguments = { .keys = 1, .values = 2 }, .options = LINSERT_AFTER,
-          .apply = linsert, .cost = linsert_cost, .event = { KV_EVENT_LIST, "linsert" });
+          .apply = linsert, .cost = linsert_cost, .work = { .once = 24576 },
+          .event = { KV_EVENT_LIST, "linsert" });
 
 /* How many of the next elements are equal to `wanted`. */
 static uint32_t count_next(struct walk *walk, const struct kv_argument *wanted)
@@ -635,7 +637,7 @@ static void lrem_cost(const struct estimate *estimate)
  * removed. */
 OP_DEFINE(LREM, LEVEL(4), ACL(OP_WRITES), .name = "lrem", .types = OP_TYPE_LIST,
           .arguments = { .keys = 1, .values = 1 }, .numbers = { OP_NEGATABLE }, .apply = lrem,
-          .cost = lrem_cost, .event = { KV_EVENT_LIST, "lrem" });
+          .cost = lrem_cost, .work = { .once = 24576 }, .event = { KV_EVENT_LIST, "lrem" });
 
 /* An array starts with its length, so LPOS counts the matches before it replies with them. */
 static void lpos(const struct kv *kv, const struct op_context *ctx)

@@ -232,7 +232,8 @@ static void scan_cost(const struct estimate *estimate)
  * match the first pattern, and one of the others if there are any. */
 OP_DEFINE(SCAN, LEVEL(3), ACL(OP_LISTS_KEYS), .name = "scan", .flags = OP_SEARCHES_KEYSPACE,
           .arguments = { .optional = OP_MANY }, .numbers = { OP_NATURAL, OP_NATURAL },
-          .options = SCAN_NO_TYPE | SCAN_ANY_TYPE, .read = scan, .cost = scan_cost);
+          .options = SCAN_NO_TYPE | SCAN_ANY_TYPE, .read = scan, .cost = scan_cost,
+          .work = { .once = 8192 });
 
 /* The pattern's limit on steps is renewed for each bucket, which has about one key. */
 static void keys(const struct kv *kv, const struct op_context *ctx)
@@ -356,4 +357,4 @@ static void randomkey_cost(const struct estimate *estimate)
 /* RANDOMKEY; a random number -> a key, or null if the database is empty. */
 OP_DEFINE(RANDOMKEY, LEVEL(3), ACL(OP_READS | OP_ON_ALL_KEYS), .name = "randomkey",
           .flags = OP_SEARCHES_KEYSPACE, .numbers = { OP_INTEGER }, .read = randomkey,
-          .cost = randomkey_cost);
+          .cost = randomkey_cost, .work = { .once = 8192 });

@@ -66,7 +66,7 @@ static void spop_cost(const struct estimate *estimate)
  * null. */
 OP_DEFINE(SPOP, LEVEL(4), ACL(OP_UPDATES), .name = "spop", .types = OP_TYPE_SET,
           .arguments = { .keys = 1 }, .numbers = { OP_INTEGER, OP_NATURAL },
-          .options = KV_WITH_COUNT, .apply = spop, .cost = spop_cost,
+          .options = KV_WITH_COUNT, .apply = spop, .cost = spop_cost, .work = { .once = 4096 },
           .event = { KV_EVENT_SET, "spop" });
 
 static void smismember(const struct kv *kv, const struct op_context *ctx)
@@ -113,7 +113,8 @@ static void smove_notify(const struct kv *kv, const struct kv_op *op, const stru
 /* SMOVE source destination member -> 1, or 0 if the source does not have the member. */
 OP_DEFINE(SMOVE, LEVEL(4), ACL(OP_UPDATES, OP_WRITES), .name = "smove", .types = OP_TYPE_SET,
           .flags = OP_DENYOOM | OP_NEEDS_SOURCE, .arguments = { .keys = 2, .values = 1 },
-          .apply = smove, .cost = cost_move_member, .notify = smove_notify);
+          .apply = smove, .cost = cost_move_member, .work = { .once = 6144 },
+          .notify = smove_notify);
 
 static void scombine(const struct kv *kv, const struct op_context *ctx)
 {

@@ -147,7 +147,7 @@ OP_DEFINE(XADD, LEVEL(4), ACL(OP_WRITES), .name = "xadd", .types = OP_TYPE_STREA
           .flags = OP_DENYOOM, .arguments = { .keys = 1, .values = 2, .repeat = 2 },
           .numbers = { OP_NATURAL, OP_NATURAL },
           .options = XTRIM_MAXLEN | XTRIM_ABOUT | XADD_NOMKSTREAM, .is_valid = xadd_is_valid,
-          .apply = xadd, .cost = xadd_cost, .event = { KV_EVENT_STREAM, "xadd" },
+          .apply = xadd, .cost = xadd_cost, .work = { .once = 5120 }, .event = { KV_EVENT_STREAM, "xadd" },
           .wakes = { .on = OP_ON_GROUP });
 
 static void xtrim(struct kv *kv, const struct op_context *ctx)
@@ -320,7 +320,7 @@ static void xrange_cost(const struct estimate *estimate)
 OP_DEFINE(XRANGE, LEVEL(4), ACL(OP_READS), .name = "xrange", .types = OP_TYPE_STREAM,
           .flags = OP_LARGE_REPLY, .arguments = { .keys = 1, .values = 2 },
           .numbers = { OP_INTEGER }, .options = XRANGE_REV, .is_valid = ids_is_valid,
-          .read = xrange, .cost = xrange_cost);
+          .read = xrange, .cost = xrange_cost, .work = { .once = 8192 });
 
 /* The ranks of the entries that XREAD returns from one stream, at most COUNT. `after` is an id of
  * 16 bytes, 1 byte for "+" (the last entry), or empty for "$" (none). */
@@ -448,4 +448,4 @@ OP_DEFINE(XREAD, LEVEL(4), ACL(OP_READS), .name = "xread", .types = OP_TYPE_STRE
           .flags = OP_LARGE_REPLY | OP_READS_FEED | OP_NOT_FROZEN,
           .arguments = { .repeat = 2, .repeats_key = true }, .numbers = { OP_NATURAL },
           .options = XREAD_OR_IDS, .is_valid = xread_is_valid, .read = xread, .cost = xread_cost,
-          .blocks = { .on = OP_ON_STREAM });
+          .work = { .each = 10240 }, .blocks = { .on = OP_ON_STREAM });

@@ -84,7 +84,7 @@ static struct range take_run(struct runs *runs)
 }
 
 /* Deletes a consumer, and removes its entries from the group's PEL. Returns how many those were. */
-static uint64_t drop_consumer(struct kv *kv, const struct op_context *ctx, struct stream *stream,
+static uint64_t drop_consumer(struct kv *kv, struct stream *stream,
                               const struct group *group, const struct kv_argument *name)
 {
     struct consumer consumer;
@@ -98,10 +98,25 @@ static uint64_t drop_consumer(struct kv *kv, const struct op_context *ctx, struc
         cut(kv, stream, run);
         runs.owned.from -= run.size; /* both PELs have moved down */
         runs.end -= run.size;
-        work_count(kv, ctx, 2 * WORK_CHANGE); /* never refused, since it frees memory */
     }
     remove_consumer(kv, stream, group, name, consumer.number);
     return count;
+}
+
+/* The work of what DESTROY and DELCONSUMER remove one by one: the consumers of the group, or the runs of
+ * the consumer's pending entries. Between two runs there is an entry of another consumer. */
+static uint64_t work_to_drop(int64_t action, const struct stream *stream, const struct group *group,
+                             const struct kv_argument *name)
+{
+    struct consumer consumer;
+
+    if (action == XGROUP_DESTROY)
+        return part_of(stream, STREAM_CONSUMER, group->number).size * 2 * WORK_CHANGE;
+    if (action != XGROUP_DELCONSUMER || !consumer_find(stream, group, name, &consumer))
+        return 0;
+    const uint64_t owned = part_of(stream, STREAM_OWNED, consumer.number).size;
+    const uint64_t all = part_of(stream, STREAM_PENDING, group->number).size;
+    return smaller(owned, (all > owned ? all - owned : 0) + 1) * 2 * WORK_CHANGE;
 }
 
 /* -- XGROUP ------------------------------------------------------------------------------------ */
@@ -143,6 +158,9 @@ static void xgroup(struct kv *kv, const struct op_context *ctx)
     const bool has_group = group_find(&stream, &arguments[1], &group);
     if (!is_allowed(ctx, &stream, has_group))
         return;
+    if (has_group &&
+        !work_take(kv, ctx, work_to_drop(ctx->op->numbers[0], &stream, &group, &arguments[2])))
+        return;
     switch ((enum kv_group_action)ctx->op->numbers[0]) {
     case XGROUP_CREATE:
         group.number = group_next_number(kv, &stream);
@@ -164,30 +182,23 @@ static void xgroup(struct kv *kv, const struct op_context *ctx)
         op_reply_number(ctx, consumer_take(kv, ctx, &stream, &group, &arguments[2], &consumer));
         break;
     case XGROUP_DELCONSUMER:
-        op_reply_number(ctx, (int64_t)drop_consumer(kv, ctx, &stream, &group, &arguments[2]));
+        op_reply_number(ctx, (int64_t)drop_consumer(kv, &stream, &group, &arguments[2]));
         break;
     }
     op_end_change(kv, &stream.opened);
 }
 
-/* The work of XGROUP DESTROY, which removes consumers one by one, or of DELCONSUMER, which removes
- * PEL entries. */
-static uint64_t work_to_drop(const struct estimate *estimate)
+static uint64_t estimate_drop(const struct estimate *estimate)
 {
     const struct op_context ctx = cost_context(estimate);
     struct kv_argument arguments[3]; /* key, group, consumer */
-    struct consumer consumer;
     struct stream stream;
     struct group group;
 
     op_arguments(&ctx, arguments, 3);
     stream_open(estimate->kv, &ctx, &arguments[0], &stream);
-    if (!group_find(&stream, &arguments[1], &group))
-        return 0;
-    if (estimate->op->numbers[0] == XGROUP_DESTROY)
-        return part_of(&stream, STREAM_CONSUMER, group.number).size * WORK_CHANGE;
-    return consumer_find(&stream, &group, &arguments[2], &consumer)
-               ? part_of(&stream, STREAM_OWNED, consumer.number).size * 2 * WORK_CHANGE
+    return group_find(&stream, &arguments[1], &group)
+               ? work_to_drop(estimate->op->numbers[0], &stream, &group, &arguments[2])
                : 0;
 }
 
@@ -204,7 +215,7 @@ static void xgroup_cost(const struct estimate *estimate)
     else
         estimate->cost->memory_bytes = 0;
     if (action == XGROUP_DELCONSUMER || action == XGROUP_DESTROY)
-        estimate->cost->work = work_to_drop(estimate);
+        estimate->cost->work = estimate_drop(estimate);
     if (action == XGROUP_SETID && op_find(estimate->kv, &estimate->key, &found))
         estimate->cost->moved_weight = cost_weight(&found.item);
 }
@@ -236,4 +247,4 @@ OP_DEFINE(XGROUP, LEVEL(4), ACL(OP_WRITES), .name = "xgroup", .types = OP_TYPE_S
           .flags = OP_DENYOOM, .arguments = { .keys = 1, .values = 2 },
           .numbers = { OP_ONE_OF_5, OP_NATURAL }, .options = XGROUP_MKSTREAM,
           .is_valid = xgroup_is_valid, .apply = xgroup, .cost = xgroup_cost,
-          .notify = xgroup_notify);
+          .work = { .once = 6144 }, .notify = xgroup_notify);

@@ -495,7 +495,7 @@ static bool xpending_is_valid(const struct kv_op *op)
 OP_DEFINE(XPENDING, LEVEL(4), ACL(OP_READS), .name = "xpending", .types = OP_TYPE_STREAM,
           .flags = OP_LARGE_REPLY, .arguments = { .keys = 1, .values = 1, .optional = 3 },
           .numbers = { OP_NATURAL, OP_NATURAL }, .is_valid = xpending_is_valid, .read = xpending,
-          .cost = xpending_cost);
+          .cost = xpending_cost, .work = { .once = 8192 });
 
 static bool xinfo_is_valid(const struct kv_op *op)
 {
@@ -507,4 +507,4 @@ static bool xinfo_is_valid(const struct kv_op *op)
 OP_DEFINE(XINFO, LEVEL(4), ACL(OP_READS), .name = "xinfo", .types = OP_TYPE_STREAM,
           .flags = OP_LARGE_REPLY | OP_READS_FEED, .arguments = { .keys = 1, .optional = 1 },
           .numbers = { OP_ONE_OF_5, OP_NATURAL }, .is_valid = xinfo_is_valid, .read = xinfo,
-          .cost = xinfo_cost);
+          .cost = xinfo_cost, .work = { .once = 16384 });

@@ -578,7 +578,7 @@ static bool xreadgroup_is_valid(const struct kv_op *op)
 OP_DEFINE(XREADGROUP, LEVEL(4), ACL(OP_READS), .name = "xreadgroup", .types = OP_TYPE_STREAM,
           .flags = OP_LARGE_REPLY, .arguments = { .repeat = 4, .repeats_key = true },
           .numbers = { OP_NATURAL }, .options = XREADGROUP_NOACK, .is_valid = xreadgroup_is_valid,
-          .apply = xreadgroup, .cost = xreadgroup_cost,
+          .apply = xreadgroup, .cost = xreadgroup_cost, .work = { .each = 16384 },
           .event = { KV_EVENT_FEED_ONLY, "xreadgroup" }, .blocks = { .on = OP_ON_GROUP });
 
 static bool xclaim_is_valid(const struct kv_op *op)
@@ -594,7 +594,7 @@ OP_DEFINE(XCLAIM, LEVEL(4), ACL(OP_WRITES), .name = "xclaim", .types = OP_TYPE_S
           .numbers = { OP_NATURAL, OP_NATURAL },
           .options = XCLAIM_JUSTID | XCLAIM_FORCE | KV_AT_TIME, .rivals = { KV_AT_TIME },
           .is_valid = xclaim_is_valid, .apply = xclaim, .cost = xclaim_cost,
-          .event = { KV_EVENT_FEED_ONLY, "xclaim" });
+          .work = { .once = 8192, .each = 4096 }, .event = { KV_EVENT_FEED_ONLY, "xclaim" });
 
 static bool xautoclaim_is_valid(const struct kv_op *op)
 {
@@ -607,4 +607,4 @@ OP_DEFINE(XAUTOCLAIM, LEVEL(4), ACL(OP_WRITES), .name = "xautoclaim", .types = O
           .flags = OP_LARGE_REPLY, .arguments = { .keys = 1, .values = 3 },
           .numbers = { OP_NATURAL, OP_NATURAL }, .options = XCLAIM_JUSTID,
           .is_valid = xautoclaim_is_valid, .apply = xautoclaim, .cost = xclaim_cost,
-          .event = { KV_EVENT_FEED_ONLY, "xautoclaim" });
+          .work = { .once = 12288 }, .event = { KV_EVENT_FEED_ONLY, "xautoclaim" });

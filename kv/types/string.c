@@ -365,4 +365,5 @@ static void incrbyfloat(struct kv *kv, const struct op_context *ctx)
 /* INCRBYFLOAT key increment -> the sum, as a string (kv/base/decimal.h). */
 OP_DEFINE(INCRBYFLOAT, LEVEL(3), ACL(OP_UPDATES), .name = "incrbyfloat", .types = OP_TYPE_STRING,
           .flags = OP_DENYOOM, .arguments = { .keys = 1, .values = 1 }, .apply = incrbyfloat,
-          .cost = incrby_cost, .event = { KV_EVENT_STRING, "incrbyfloat" });
+          .cost = incrby_cost, .work = { .once = 4096 },
+          .event = { KV_EVENT_STRING, "incrbyfloat" });

@@ -106,8 +106,8 @@ OP_DEFINE(ZADD, LEVEL(4), ACL(OP_WRITES), .name = "zadd", .types = OP_TYPE_ZSET,
           .flags = OP_DENYOOM, .arguments = { .keys = 1, .repeat = 2 }, .numbers = { OP_TIME },
           .options = ZADD_NX | ZADD_XX | ZADD_GT | ZADD_LT | ZADD_CH | ZADD_INCR | KV_AT_TIME,
           .rivals = { ZADD_NX | ZADD_XX, ZADD_NX | ZADD_GT | ZADD_LT, KV_AT_TIME },
-          .is_valid = zadd_is_valid, .apply = zadd, .cost = cost_put, .notify = zadd_notify,
-          .wakes = { .on = OP_ON_ZSET, .count = zadd_count });
+          .is_valid = zadd_is_valid, .apply = zadd, .cost = cost_put, .work = { .each = 5632 },
+          .notify = zadd_notify, .wakes = { .on = OP_ON_ZSET, .count = zadd_count });
 
 /* -- Ranges ------------------------------------------------------------------------------------ */
 
@@ -213,7 +213,8 @@ static bool range_is_valid(const struct kv_op *op)
 OP_DEFINE(ZCOUNT, LEVEL(4), ACL(OP_READS), .name = "zcount", .types = OP_TYPE_ZSET,
           .arguments = { .keys = 1, .values = 2 }, .numbers = { OP_INTEGER, OP_INTEGER },
           .options = ZRANGE_BYSCORE | ZRANGE_BYLEX, .rivals = { ZRANGE_BYSCORE | ZRANGE_BYLEX },
-          .is_valid = range_is_valid, .read = zcount, .cost = cost_small);
+          .is_valid = range_is_valid, .read = zcount, .cost = cost_small,
+          .work = { .once = 12288 });
 
 /* Replies with the members at these ranks, and with their scores for WITHSCORES. */
 static void reply_members(const struct op_context *ctx, const struct collection *set,
@@ -283,7 +284,15 @@ OP_DEFINE(ZRANGE, LEVEL(4), ACL(OP_READS), .name = "zrange", .types = OP_TYPE_ZS
           .numbers = { OP_INTEGER, OP_INTEGER },
           .options = ZRANGE_BYSCORE | ZRANGE_BYLEX | ZRANGE_REV | KV_WITH_VALUES,
           .rivals = { ZRANGE_BYSCORE | ZRANGE_BYLEX }, .is_valid = range_is_valid, .read = zrange,
-          .cost = zrange_cost, .quick_reply_bound = cost_quick_reply_of_all);
+          .cost = zrange_cost, .work = { .once = 12288 },
+          .quick_reply_bound = cost_quick_reply_of_all);
+
+/* Whether the entry has the work left to remove so many members by rank. If not, replies with an error. */
+static bool may_cut(const struct kv *kv, const struct op_context *ctx, const struct collection *set,
+                    uint64_t count)
+{
+    return !set->is_large || work_take(kv, ctx, work_to_unindex(count));
+}
 
 static void cut(struct kv *kv, struct opened *set, struct range range)
 {
@@ -300,6 +309,8 @@ static void zremrange(struct kv *kv, const struct op_context *ctx)
 
     op_open(kv, ctx, &set);
     const struct range range = ranks_of_range(ctx, &set.elements);
+    if (!may_cut(kv, ctx, &set.elements, range.size))
+        return;
     cut(kv, &set, range);
     op_reply_number(ctx, (int64_t)range.size);
 }
@@ -319,7 +330,7 @@ OP_DEFINE(ZREMRANGE, LEVEL(4), ACL(OP_WRITES), .name = "zremrangebyscore", .type
           .arguments = { .keys = 1, .values = 2 }, .numbers = { OP_INTEGER, OP_INTEGER },
           .options = ZRANGE_BYSCORE | ZRANGE_BYLEX, .rivals = { ZRANGE_BYSCORE | ZRANGE_BYLEX },
           .is_valid = range_is_valid, .apply = zremrange, .cost = cost_remove,
-          .notify = zremrange_notify);
+          .work = { .once = 12288 }, .notify = zremrange_notify);
 
 static bool copy_range(const struct kv *kv, const struct op_context *ctx, uint32_t first,
                        struct collection *result)
@@ -379,7 +390,7 @@ OP_DEFINE(ZRANGESTORE, LEVEL(4), ACL(OP_WRITES, OP_READS), .name = "zrangestore"
           .arguments = { .keys = 2, .values = 2 }, .numbers = { OP_INTEGER, OP_INTEGER },
           .options = ZRANGE_BYSCORE | ZRANGE_BYLEX | ZRANGE_REV,
           .rivals = { ZRANGE_BYSCORE | ZRANGE_BYLEX }, .is_valid = range_is_valid,
-          .apply = zrangestore, .cost = zrangestore_cost,
+          .apply = zrangestore, .cost = zrangestore_cost, .work = { .once = 12288 },
           .event = { KV_EVENT_ZSET, "zrangestore" });
 
 static void zrank(const struct kv *kv, const struct op_context *ctx)
@@ -439,6 +450,8 @@ static void zpop(struct kv *kv, const struct op_context *ctx)
 
     op_open(kv, ctx, &set);
     const uint32_t size = (uint32_t)ends(ctx, &set.elements).size;
+    if (!may_cut(kv, ctx, &set.elements, size))
+        return;
     if (has_count)
         op_reply(ctx, &(struct kv_reply){ KV_REPLY_PAIRS, .number = size });
     else
@@ -476,10 +489,13 @@ static void zmpop(struct kv *kv, const struct op_context *ctx)
         op_open_key(kv, ctx, &key, &set);
         if (collection_count(&set.elements) == 0)
             continue;
+        const uint32_t size = (uint32_t)ends(ctx, &set.elements).size;
+        if (!may_cut(kv, ctx, &set.elements, size))
+            return;
         op_reply_array(ctx, has_count ? 2 : 3);
         op_reply_bytes(ctx, key.bytes, key.size);
         if (has_count)
-            op_reply_array(ctx, (uint32_t)ends(ctx, &set.elements).size);
+            op_reply_array(ctx, size);
         pop(kv, ctx, &set, has_count ? KV_REPLY_ARRAY : KV_REPLY_OK);
         return;
     }

@@ -4,6 +4,8 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "server/base/steps.h"
+
 bool buffer_reserve(struct buffer *buffer, size_t room)
 {
     if (buffer_room(buffer) >= room)
@@ -46,6 +48,15 @@ void buffer_must_add(struct buffer *buffer, const void *bytes, size_t count)
 {
     buffer_must_reserve(buffer, count);
     buffer_add(buffer, bytes, count);
+}
+
+void buffer_must_add_long(struct buffer *buffer, const void *bytes, size_t count,
+                          struct steps *steps)
+{
+    buffer_must_reserve(buffer, count);
+    if (count > 0)
+        steps_copy(steps, buffer_end(buffer), bytes, count);
+    buffer_added(buffer, count);
 }
 
 uint8_t *buffer_end(struct buffer *buffer)

@@ -27,6 +27,10 @@ bool buffer_reserve(struct buffer *buffer, size_t room);
  * for `room` bytes. The second copies the bytes to the end. */
 void buffer_must_reserve(struct buffer *buffer, size_t room);
 void buffer_must_add(struct buffer *buffer, const void *bytes, size_t count);
+/* The same for up to hundreds of megabytes: it counts its steps (steps.h). */
+struct steps;
+void buffer_must_add_long(struct buffer *buffer, const void *bytes, size_t count,
+                          struct steps *steps);
 /* Where to write the next byte, valid until the next call; and how many fit there. */
 uint8_t *buffer_end(struct buffer *buffer);
 size_t buffer_room(const struct buffer *buffer);

@@ -10,6 +10,7 @@
  * half queued, or inside of a call to TLS. A struct of zeros never breathes. */
 #pragma once
 
+#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 #include <string.h>
@@ -53,6 +54,17 @@ static inline size_t steps_piece(struct steps *steps, size_t left)
     if (steps != NULL)
         steps_add_bytes(steps, size);
     return size;
+}
+
+/* Whether memcmp() would return 0. */
+static inline bool steps_are_equal(struct steps *steps, const void *a, const void *b, size_t size)
+{
+    for (size_t at = 0, piece; at < size; at += piece) {
+        piece = steps_piece(steps, size - at);
+        if (memcmp((const uint8_t *)a + at, (const uint8_t *)b + at, piece) != 0)
+            return false;
+    }
+    return true;
 }
 
 /* memcpy() of any size, also of 0 bytes. `steps` may be NULL. */

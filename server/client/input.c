@@ -16,6 +16,7 @@
 #include <string.h>
 
 #include "server/client/connection.h"
+#include "server/client/encode.h"
 #include "server/client/forward_codec.h"
 #include "server/client/text/text.h"
 #include "server/client/text/wrong_protocol.h"
@@ -245,6 +246,11 @@ enum step input_offer(struct client *client, const struct request *request)
     struct request offered = *request;
     if (!client_is_forwarded(client))
         offered.acl_hash = client_acl_hash(client);
+    if (offered.op.arguments_size > KV_BREATH_BYTES && offered.type == REQUEST_OP &&
+        kv_op_is_multi(&offered.op)) {
+        const struct kv_breath breath = breath_of(&client->clients->owner.steps);
+        kv_op_note_contents(&offered.op, &breath);
+    }
     return offer(client, &offered);
 }
 

@@ -249,8 +249,10 @@ static void on_element(void *context, const struct kv_reply *answer)
 {
     struct client *client = context;
 
-    if (!client->is_open || client->is_closing)
+    if (!client->is_open || client->is_closing) {
+        steps_add(&client->clients->owner.steps); /* millions more may follow */
         return;
+    }
     if (!fits(client, answer))
         answer = &too_large;
     if (client_is_forwarded(client)) {

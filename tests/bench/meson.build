@@ -5,6 +5,8 @@ resp_load = executable('resp_load', 'resp_load.c', 'histogram.c', c_args: '-D_GN
 turn_clock = shared_module('turn_clock', 'turn_clock.c', override_options: ['b_sanitize=none', 'b_coverage=false'])
 kv_bench = executable('kv_bench', 'kv_bench.c', c_args: '-D_GNU_SOURCE', include_directories: root_inc,
   link_with: kv_lib)
+kv_work_bench = executable('kv_work_bench', 'kv_work_bench.c', c_args: '-D_GNU_SOURCE',
+  include_directories: root_inc, dependencies: check_dep, link_with: kv_lib)
 slow_network = executable('slow_network', 'slow_network.c', c_args: '-D_GNU_SOURCE')
 dl_dep = meson.get_compiler('c').find_library('dl', required: false)
 # For turns.py: with it, a node tells how long its turns were.

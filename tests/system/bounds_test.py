@@ -3,16 +3,21 @@
 when it arrived. No entry ends a node."""
 
 import contextlib
+import pathlib
+import re
+import shutil
 import time
 
-from cluster import CALM, CROWD, Cluster, Settings, check, cpu_seconds, eventually, patience, run
-from long_work import watched
+from cluster import CALM, CROWD, Cluster, Settings, check, cpu_seconds, eventually, patience, run, server_command
+from long_work import IS_SHORT, watched
 from membership import hand_over
 from released import build_released
 from resp import Resp, encode
+from tool import call
 
 MEMBERS, REPEATS = 70_000, 62_000  # together more than 2^32
 UNION = ["SUNIONSTORE", "out", *["cur"] * REPEATS]
+TOO_MANY = b"-ERR too many commands, keys or elements at once: the limit is fixed, at about 17 s of work: split it\r\n"
 BLOCK = 64 << 10  # the last write that fits may take a new block of memory
 
 
@@ -51,6 +56,81 @@ def no_command_gets_past_the_bounds_behind_another(build):
         refused(b"ClientMemoryBytes", ["MULTI"], rename, many, ["EXEC"])
         refused(b"ClientMemoryBytes", rename, many)
         refused(b"ClientMemoryBytes", ["SADD", "cur", "m" * 100_000], many)
+
+
+def too_many_commands_or_elements_are_refused_as_a_whole(build):
+    """By their prices, before they enter the log. These LSETs would fail at once, so the test is quick."""
+    lset, most = encode(["LSET", "l", 0, ""]), (1 << 34) // 24576
+    with watched(build, keeps_leader=False) as site:
+        reply = site.exchange(encode(["MULTI"]) + encode(["SET", "k", 1]) + lset * (most + 1) + encode(["EXEC"]))
+        check(reply.endswith(b"+QUEUED\r\n" + TOO_MANY), f"a transaction: {reply[-200:]!r}")
+        if not IS_SHORT:
+            count = 3_100_000
+            zadd = b"*%d\r\n$4\r\nZADD\r\n$1\r\nk\r\n" % (2 + 2 * count) + b"$1\r\n1\r\n" * 2 * count
+            check(site.exchange(zadd) == TOO_MANY, "a command")
+            reply = site.exchange(encode(["MULTI"]) + encode(["SET", "k", 1]) + zadd + encode(["EXEC"]))
+            check(TOO_MANY + b"-EXECABORT" in reply, f"a transaction with that command: {reply!r}")
+            script = "redis.call('SET', 'k', 1) for i = 1, ARGV[1] do redis.pcall('LSET', 'l', 0, '') end"
+            check(site.client.ask("EVAL", script, 0, most + 1) == TOO_MANY, "a script")
+        check(site.client.value("EXISTS", "k") == 0, "nothing has an effect")
+
+
+def a_huge_transaction_is_not_left_half_done(build):
+    """Its commands leave a quarter of the bound on other work, and its COPYs need more than that."""
+    if IS_SHORT:
+        print("  left out: it takes long")
+        return
+    with watched(build, keeps_leader=False) as site:
+        site.client.value("ZADD", "z", *(word for i in range(200) for word in (i, i)))
+        copies = encode(["COPY", "z", "copy", "REPLACE"]) * 20_000
+        reply = site.exchange(encode(["MULTI"]) + encode(["LSET", "l", 0, ""]) * 690_000 + copies + encode(["EXEC"]))
+        check(reply.endswith(b"+QUEUED\r\n" + TOO_MANY), f"it is refused as a whole: {reply[-200:]!r}")
+        check(site.client.value("EXISTS", "copy") == 0, "nothing has an effect")
+
+
+def in_one_batch(node, *commands):
+    """Each command comes from a client of its own, in this order and in one turn. Returns the last reply."""
+    with contextlib.ExitStack() as stack:
+        clients = [stack.enter_context(Resp(node.client_port, patience(20))) for _ in commands]
+        for client in clients:
+            client.ask("EXISTS", "k")
+        node.pause()
+        eventually("it has stopped", lambda: pathlib.Path(f"/proc/{node.pid}/stat").read_text().split()[2] == "T")
+        for client, command in zip(clients, commands):
+            client.send(encode(command))
+        node.resume()
+        return [client.raw() for client in clients][-1]
+
+
+def at_a_new_leader(cluster, nodes, command):
+    """Logs a RENAME behind more writes than one turn applies, and restarts `nodes` alone. Returns the replies to `command`,
+    which waits at each of them when one becomes the leader."""
+    with Resp(cluster.leader().client_port, patience(20)) as client:
+        client.ask_all([*[["SET", "k", ""]] * 15_000, ["RENAME", "new", "cur"]])
+    cluster.agree()
+    cluster.kill()
+    with contextlib.ExitStack() as stack:
+        clients = []
+        for node in nodes:
+            node.start()
+            eventually("it listens", node.status)
+            clients.append(stack.enter_context(Resp(node.client_port, patience(20))))
+            clients[-1].send(encode(command))
+        return [client.raw() for client in clients]
+
+
+def a_union_behind_the_rename_of_another_client_keeps_store_bytes(build):
+    """The RENAME is in the same batch, or in a log that a new leader has not applied yet."""
+    union = ["SUNIONSTORE", "out", *["cur"] * 100]
+    with Cluster(build, 3, CALM, {"StoreBytes": 16 << 20}) as cluster:
+        leader = cluster.start()
+        eventually("the feature level is raised", lambda: leader.grep("feature level.* level=5 "))
+        with Resp(leader.client_port, patience(20)) as client:
+            add_members(client, "new", 10_000)
+            check(b"StoreBytes" in in_one_batch(leader, ["RENAME", "new", "cur"], union), "in one batch")
+            client.value("RENAME", "cur", "new")
+        replies = at_a_new_leader(cluster, cluster.nodes[:2], union)
+        check(all(b"StoreBytes" in reply for reply in replies), f"at a new leader: {replies}")
 
 
 def a_union_behind_a_rename_keeps_store_bytes(build):
@@ -135,11 +215,61 @@ def a_log_that_aborts_the_release_opens(build, released):
             check(node.exit_code(60) == -6, "it aborts")
         node.log.unlink()
         node.build = None
-        with Resp(cluster.start().client_port, patience(60) * CROWD) as client:
-            sizes = [client.value("SCARD", key) for key in ("new", "cur", "slow", "out")]
-            check(sizes == [0, MEMBERS, MEMBERS, 0] and client.value("GET", "k") == b"v", f"only the union has failed: {sizes}")
-            check(client.value("LLEN", "l") == 52, "the search has failed again")
-            eventually("but a new one does not", lambda: client.ask("LREM", "l", 1, "x") == b":1\r\n")
+        recovered = cluster.write_config("recovered.json", cluster.settings_of(Path="recovered"))
+        done = call(cluster, "--config", str(recovered), "recover", "--yes", str(node.data()))
+        check(done.returncode == 0, f"raftkv recover gets past it: {done}")
+        for config in recovered, cluster.config:
+            with Resp(cluster.start(config=config).client_port, patience(60) * CROWD) as client:
+                sizes = [client.value("SCARD", key) for key in ("new", "cur", "slow", "out")]
+                check(sizes == [0, MEMBERS, MEMBERS, 0] and client.value("GET", "k") == b"v",
+                      f"only the union has failed: {sizes}")
+                check(client.value("LLEN", "l") == 52, "the search has failed again")
+                eventually("but a new one does not", lambda: client.ask("LREM", "l", 1, "x") == b":1\r\n")
+            node.kill()
+
+
+@with_release
+def an_old_entry_that_needs_too_much_memory_is_named(build, released):
+    """The release copies the sources of a union all at once, and lets results pass StoreBytes."""
+    if IS_SHORT or Settings.sanitized:
+        print("  left out: it takes long, and a sanitizer reserves terabytes")
+        return
+    cap, members = 200 << 20, [b"%1000000d" % i for i in range(10)]
+    with Cluster(build, 1, CALM, {"StoreBytes": 64 << 20}) as cluster:
+        node = cluster.nodes[0]
+
+        def start(version, capped):
+            node.build = version
+            command = server_command(version, cluster.config, node.id)
+            node.command = lambda _config: ["prlimit", f"--as={cap}", *command] if capped else command
+            node.start()
+
+        def abort_release(*commands):
+            start(released, capped=True)
+            with Resp(cluster.leader().client_port, patience(60) * CROWD) as client, contextlib.suppress(OSError):
+                eventually("sets can be stored", lambda: client.ask("SADD", "new", *members) == b":10\r\n")
+                reply = client.ask_all([["MULTI"], ["RENAME", "new", "cur"], *commands, ["EXEC"]])[-1]
+                check(False, f"the release does not survive it: {reply!r}")
+            check(node.exit_code(60) == -6, "the release aborts")
+
+        def score(key):
+            with Resp(cluster.leader(60).client_port, patience(60) * CROWD) as client:
+                return client.value("ZSCORE", key, members[0])
+
+        abort_release(["ZUNIONSTORE", "out", 20, *["cur"] * 20])
+        start(build, capped=True)
+        check(score("out") == b"20", "a union needs memory for its result, not for all its sources")
+        node.kill()
+
+        shutil.rmtree(node.data())
+        abort_release(*(["ZUNIONSTORE", f"out{i}", 1, "cur"] for i in range(11)))
+        start(build, capped=True)
+        check(node.exit_code(60) == -6, "results that do not fit end this version too")
+        lines = node.grep("an entry needs more memory than StoreBytes|out of memory while applying an entry")
+        check(len(lines) == 2 and len({re.search(r" index=\d+", line).group() for line in lines}) == 1,
+              f"it names the entry, before and when memory runs out: {lines}")
+        start(build, capped=False)
+        check(score("out10") == b"1", "with more memory the entry has its effect")
 
 
 @with_release
@@ -156,7 +286,11 @@ def nodes_of_the_release_get_no_long_work(build, released):
                 check(b"upgrade" in client.ask_all(commands)[-1], "a long write is refused")
             check(client.value(*union[:4]) == 10_000, "a short one is not")
             check(len(client.value("SUNION", *union[2:])) == 10_000, "nor is a long read")
-        cluster.agree()
+            client.value("RENAME", "cur", "new")
+            check(b"upgrade" in in_one_batch(leader, ["RENAME", "new", "cur"], union), "nor does another client's RENAME hide one")
+            client.value("RENAME", "cur", "new")
+        replies = at_a_new_leader(cluster, cluster.nodes[1:], union)
+        check(all(b"upgrade" in reply for reply in replies), f"nor a log that the leader has not applied: {replies}")
 
 
 def a_swap_costs_no_more_while_clients_wait(build):
@@ -180,7 +314,9 @@ def a_swap_costs_no_more_while_clients_wait(build):
         check(beside < 3 * alone + 0.2, f"their keys are looked at once, not after each swap: {beside} s, alone {alone} s")
 
 
-run(no_command_gets_past_the_bounds_behind_another, a_union_behind_a_rename_keeps_store_bytes,
+run(no_command_gets_past_the_bounds_behind_another, too_many_commands_or_elements_are_refused_as_a_whole,
+    a_huge_transaction_is_not_left_half_done, a_union_behind_a_rename_keeps_store_bytes,
     small_copies_fit_beside_a_large_one, expiries_take_an_eighth_more_at_most, what_an_entry_drops_does_not_pile_up,
     a_swap_costs_no_more_while_clients_wait, a_log_that_aborts_the_release_opens,
-    nodes_of_the_release_get_no_long_work, seconds=120)
+    an_old_entry_that_needs_too_much_memory_is_named, nodes_of_the_release_get_no_long_work,
+    a_union_behind_the_rename_of_another_client_keeps_store_bytes, seconds=120)

@@ -147,6 +147,117 @@ START_TEST(the_changes_of_an_entry_share_their_bound)
 }
 END_TEST
 
+/* Each removes elements one by one, or makes a copy that has to. */
+static const struct said removals[] = {
+    ROW(COPY, "short d"),
+    ROW(ZPOP, "z", { 0, 64 }, KV_WITH_COUNT),
+    ROW(ZMPOP, "none z", { 0, 64 }, KV_WITH_COUNT),
+    ROW(ZREMRANGE, "z '' ''", { 100, 163 }),
+    ROW(ZREMRANGE, "z '' ''", { 0, -500 }),
+    ROW(XGROUP, "x turns me", { XGROUP_DELCONSUMER }),
+    ROW(XGROUP, "x many ''", { XGROUP_DESTROY }),
+};
+
+START_TEST(removals_pay_for_what_goes_one_by_one)
+{
+    fill_all();
+    RUN(ZADD, "short {100 =% m%");
+    RUN(XGROUP, "x turns @0", { XGROUP_CREATE });
+    RUN(XREADGROUP, "{100 x '' turns me x '' turns you", { 1 });
+    RUN(XGROUP, "x many @0", { XGROUP_CREATE });
+    RUN(XREADGROUP, "{100 x '' many c%", { 1 });
+    for (int i = 0; i < LENGTH_OF(removals); i++) {
+        kv_begin(kv, 0);
+        kv->store->work += KV_WORK_MAX - 63 * WORK_CHANGE;
+        check_refused(&removals[i], KV_BOUND_WORK);
+        kv_begin(kv, 0);
+        check_done(&removals[i]);
+    }
+}
+END_TEST
+
+/* The limits in the manual: ten times the sizes that applications are known to bring, where they bring them. */
+static const struct {
+    struct said said;
+    uint32_t allowed, refused;
+} fixed[] = {
+    { ROW(SET, "k v"), 16000000, 17000000 },   { ROW(MSET, "{1000 k v"), 16000, 17000 },
+    { ROW(LPUSH, "l {1000 x"), 16000, 17000 }, { ROW(HSET, "h f v"), 8000000, 9000000 },
+    { ROW(SADD, "s {1000 m"), 8000, 9000 },    { ROW(ZADD, "z =1 m"), 3000000, 3100000 },
+    { ROW(ZADD, "z {1000 =1 m"), 3000, 3100 }, { ROW(XADD, "x '' '' {10 f v"), 3000000, 3400000 },
+    { ROW(LSET, "l x"), 650000, 700000 },      { ROW(LMOVE, "l l"), 500000, 550000 },
+};
+
+START_TEST(the_fixed_work_of_a_transaction_is_that_of_its_commands)
+{
+    for (int i = 0; i < LENGTH_OF(fixed); i++) {
+        const struct kv_op ten = repeat(&fixed[i].said, 10);
+        const uint64_t most = KV_WORK_MAX / (kv_op_fixed_work(&ten, NULL) / 10);
+        ck_assert_msg(most >= fixed[i].allowed && most < fixed[i].refused, "%" PRIu64 " of row %d",
+                      most, i);
+    }
+}
+END_TEST
+
+/* Any 500,000 short commands are allowed, and smaller ops than KV_OP_HUGE_SIZE need not be priced. */
+START_TEST(no_price_is_too_high)
+{
+    for (uint32_t opcode = 0; opcode < 2 * KV_OP_GET; opcode++) {
+        const struct op_arguments *arguments = &kv_op_def(opcode)->arguments;
+        struct kv_op op = { .opcode = (enum kv_opcode)opcode,
+                            .count =
+                                (uint32_t)arguments->keys + arguments->values + arguments->repeat };
+        ck_assert_uint_le(kv_op_fixed_work(&op, NULL), KV_WORK_MAX / 500000);
+        ck_assert_uint_le(kv_op_fixed_work(&op, NULL),
+                          KV_WORK_MAX / 4 / (KV_OP_HUGE_SIZE / KV_OP_HEADER_SIZE));
+        op.count = KV_OP_HUGE_SIZE / 4;
+        ck_assert_uint_le(kv_op_fixed_work(&op, NULL), KV_WORK_MAX / 4);
+    }
+}
+END_TEST
+
+START_TEST(a_huge_transaction_leaves_less_for_the_data)
+{
+    enum { SIZE = 4 + KV_OP_HEADER_SIZE + 2 * 5, COUNT = 400000 };
+    uint8_t *bytes = malloc((size_t)COUNT * SIZE);
+    const struct kv_op inner = make(SAID(LMOVE, "a b"));
+
+    for (size_t i = 0; i < COUNT; i++)
+        kv_op_encode_argument(&inner, bytes + i * SIZE);
+    struct kv_op all = { KV_OP_MULTI, .count = COUNT, .arguments = bytes,
+                         .arguments_size = (size_t)COUNT * SIZE };
+    kv_op_apply(kv, &all, NULL);
+    ck_assert_uint_eq(kv_work_done(kv), kv_op_fixed_work(&all, NULL) - KV_WORK_MAX / 4);
+    kv_begin(kv, 0);
+    ck_assert_uint_eq(KV_WORK_MAX - kv->store->read_work, KV_WORK_MAX / 4); /* for its reads */
+    free(bytes);
+}
+END_TEST
+
+static void count_breath(void *context)
+{
+    ++*(uint32_t *)context;
+}
+
+/* A request is asked many times whether it writes. */
+START_TEST(a_long_transaction_is_walked_once_and_with_breaths)
+{
+    static const struct said contents[] = { ROW(GET, "k"), ROW(SET, "k v"), ROW(COPY, "k d") };
+
+    for (int i = 0; i < LENGTH_OF(contents); i++) {
+        struct kv_op all = repeat(&contents[i], 50000);
+        uint32_t breaths = 0;
+        const struct kv_breath breath = { count_breath, &breaths };
+        (void)kv_op_fixed_work(&all, &breath);
+        ck_assert_uint_ge(breaths, all.arguments_size / KV_BREATH_BYTES - 1);
+        kv_op_note_contents(&all, &breath);
+        ck_assert_uint_ge(breaths, (uint32_t)(3 - i) * (all.arguments_size / KV_BREATH_BYTES - 1));
+        all.arguments_size = 0;
+        ck_assert(kv_op_is_write(&all) == (i >= 1) && kv_op_copies(&all) == (i == 2));
+    }
+}
+END_TEST
+
 START_TEST(short_calls_are_never_refused)
 {
     fill_all();
@@ -216,7 +327,7 @@ START_TEST(an_old_search_fails_as_it_did)
 }
 END_TEST
 
-/* Release 0.2.0 aborts at 2^32 - 1 members. */
+/* Release 0.2.0 aborts at 2^32 - 1 members, and where it needs more memory than any machine has. */
 START_TEST(an_old_change_fails_only_where_it_cannot_be_counted)
 {
     RUN(SADD, "s {65535 m%");
@@ -225,6 +336,39 @@ START_TEST(an_old_change_fails_only_where_it_cannot_be_counted)
     check_refused(SAID(SSTORE, "d {65537 s", { SETS_UNION }), KV_BOUND_WORK);
     check_refused(SAID(ZSTORE, "d '' {65537 s =1", { SETS_UNION }), KV_BOUND_WORK);
     ck_assert_int_eq(RUN(SSTORE, "d {65536 s", { SETS_UNION }).first.number, 65535);
+    for (uint32_t i = 0; i < 50; i++) {
+        char words[32];
+        (void)snprintf(words, sizeof words, "l *%u", LONG_SIZE - i);
+        RUN(SADD, words);
+    }
+    check_refused(SAID(SSTORE, "d {750000 l", { SETS_UNION }), KV_BOUND_WORK);
+}
+END_TEST
+
+/* Sums of scores depend on their order, and a small set keeps the order in which its members came. */
+static const struct said old_unions[] = {
+    ROW(ZSTORE, "d '' {40 a =1% b =3 c =7%", { SETS_UNION, AGGREGATE_SUM }),
+    ROW(ZSTORE, "d '' {40 a =1% b =3 c =7%", { SETS_UNION, AGGREGATE_MIN }),
+    ROW(SSTORE, "d {40 a b", { SETS_UNION }),
+};
+
+START_TEST(an_old_union_needs_no_copy_of_all_its_sources)
+{
+    uint64_t digests[2], peaks[2];
+
+    for (int is_level_5 = 0; is_level_5 < 2; is_level_5++) {
+        close_kv();
+        open_kv();
+        set_limits(is_level_5, UINT64_MAX);
+        RUN(SADD, "a *1000000 {100 m%");
+        RUN(SADD, "b *999999 {200 m%");
+        RUN(ZADD, "c {300 =123456789012345% m%");
+        check_done(&old_unions[_i]);
+        digests[is_level_5] = kv_digest(kv);
+        peaks[is_level_5] = counting.bytes_max;
+    }
+    ck_assert_uint_eq(digests[0], digests[1]);
+    ck_assert_uint_lt(peaks[0], peaks[1] * 3 / 5);
 }
 END_TEST
 
@@ -331,10 +475,11 @@ START_TEST(a_refused_read_counts_as_work)
     fill_all();
     set_limits(true, ANSWER_MAX);
     const struct kv_op all = repeat(SAID(XRANGE, "x @0 @99999", { -1 }), 10);
+    const uint64_t before = kv->store->read_work;
     kv->store->reply_bytes = ANSWER_MAX;
     kv_op_apply(kv, &all, &(struct kv_listener){ hear, &heard });
     ck_assert(is_refusal(&heard.last, KV_BOUND_REPLY));
-    ck_assert_uint_ge(kv->store->read_work, 10 * ANSWER_MAX);
+    ck_assert_uint_ge(kv->store->read_work - before, 10 * ANSWER_MAX);
 }
 END_TEST
 
@@ -371,6 +516,13 @@ int main(void)
     tcase_add_checked_fixture(tc, open_kv, close_kv);
     tcase_add_test(tc, too_much_work_is_refused_before_it_begins);
     tcase_add_test(tc, the_changes_of_an_entry_share_their_bound);
+    tcase_add_test(tc, removals_pay_for_what_goes_one_by_one);
+    tcase_add_test(tc, the_fixed_work_of_a_transaction_is_that_of_its_commands);
+    tcase_add_test(tc, no_price_is_too_high);
+    tcase_add_test(tc, a_huge_transaction_leaves_less_for_the_data);
+    tcase_add_test(tc, a_long_transaction_is_walked_once_and_with_breaths);
+    tcase_add_loop_test(tc, an_old_union_needs_no_copy_of_all_its_sources, 0,
+                        LENGTH_OF(old_unions));
     tcase_add_test(tc, short_calls_are_never_refused);
     tcase_add_test(tc, a_draft_refuses_what_its_entry_will);
     tcase_add_test(tc, an_old_search_fails_as_it_did);

@@ -17,6 +17,8 @@ const char command_channel_too_long[] = "ERR a channel or pattern has at most 10
 _Static_assert(KV_CHANNEL_SIZE_MAX == 1024, "as the error says");
 const char command_too_large[] = "ERR a command or transaction has at most 256 MiB: split it";
 _Static_assert(KV_OP_SIZE_MAX == 256 << 20, "as the error says");
+const char command_too_much_work[] = "ERR too many commands, keys or elements at once: the limit "
+                                     "is fixed, at about 17 s of work: split it";
 const char command_no_number[] = "ERR value is not an integer or out of range";
 
 static uint8_t to_lower(uint8_t byte)
@@ -175,6 +177,13 @@ void command_add_op(struct command_scratch *scratch, const struct kv_op *op)
     scratch->op.count++;
 }
 
+static bool is_too_much_work(const struct command_scratch *scratch)
+{
+    const struct kv_breath breath = breath_of(scratch->steps);
+
+    return kv_op_fixed_work(&scratch->op, &breath) > KV_WORK_MAX;
+}
+
 const char *op_make_script(struct command_scratch *scratch, enum request_type type,
                            struct request *request)
 {
@@ -186,6 +195,8 @@ const char *op_make_script(struct command_scratch *scratch, enum request_type ty
     }
     if (kv_op_size(op) > KV_OP_SIZE_MAX)
         return command_too_large;
+    if (kv_op_size(op) >= KV_OP_HUGE_SIZE && is_too_much_work(scratch))
+        return command_too_much_work;
     *request = (struct request){ .type = type, .op = *op };
     return NULL;
 }

@@ -6,6 +6,7 @@
 extern const char command_syntax_error[];
 extern const char command_no_number[];
 extern const char command_too_large[];
+extern const char command_too_much_work[];
 extern const char command_channel_too_long[];
 extern const char command_wrong_count[]; /* for command_error() */
 

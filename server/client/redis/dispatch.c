@@ -153,7 +153,7 @@ static enum step collect(struct client *client, const struct command *command,
         return STEP_DONE;
     }
     error = command_make(command, input, scratch, &request);
-    if (error != NULL && strncmp(error, "NOPERM ", 7) == 0)
+    if (error == command_too_much_work || (error != NULL && strncmp(error, "NOPERM ", 7) == 0))
         return refuse(client, error);
     if (error != NULL) {
         client_note_refused(client, input->arguments, input->count, error);

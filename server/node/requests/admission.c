@@ -3,6 +3,7 @@
 #include <errno.h>
 #include <string.h>
 
+#include "server/client/encode.h"
 #include "server/client/frozen.h"
 #include "server/node/apply.h"
 #include "server/node/state.h"
@@ -23,6 +24,8 @@
 /* How long a held write stays first in line. It is retried sooner, unless its client has left. */
 #define NEXT_WRITE_NS 50000000u
 #define SCRIPT_REPLY_BYTES 16384 /* an estimate: the real size is known only after the run */
+
+static const char nothing_commits[] = "nothing commits: the disks of a majority are not responding";
 
 static uint64_t uncommitted_bytes(const struct node *node)
 {
@@ -138,7 +141,7 @@ const char *node_why_full(const struct node *node, const struct kv_record *recor
         return "1023 batches are waiting to be committed";
     if (node->commits.are_stalled &&
         raft_majority_room(&node->raft, node->disk.room != NODE_NO_ROOM) == RAFT_ROOM)
-        return "nothing commits: the disks of a majority are not responding";
+        return nothing_commits;
 
     *error = REPLY_NO_SPACE;
     return node_why_no_space(node, record, cost);
@@ -300,6 +303,11 @@ enum client_verdict node_admit_write(struct node *node, struct client *client,
             return node_refuse(client, request, REPLY_REFUSED, why_too_much(node, &cost),
                                &node->counters.busy);
         full = node_why_full(node, record, &cost, &error);
+        /* Its cost is unknown until the writes in flight are applied, and it cannot wait for that. */
+        if (full == NULL && node->commits.are_stalled && is_unsure(node, &cost)) {
+            full = nothing_commits;
+            error = REPLY_BUSY;
+        }
     }
     if (full != NULL && error == REPLY_BUSY &&
         waits_at_limit(node, client, request, kv_record_size(record)))
@@ -369,6 +377,18 @@ void node_ask_for_less(const struct node *node, struct kv_op *op)
         *count = *count == 0 ? ENTRIES_AT_ONCE : *count / 2;
 }
 
+/* Whether the fixed work of a huge transaction may leave too little for the ops whose work depends on
+ * the data. In the log, those would fail alone. */
+static bool may_run_short(const struct node *node, const struct kv_op *op,
+                          const struct kv_cost *cost)
+{
+    if (cost->work <= KV_WORK_MAX / 4 || kv_op_size(op) < KV_OP_HUGE_SIZE || !kv_op_is_write(op))
+        return false;
+    const struct kv_breath breath = breath_of(&node->steps);
+    const uint64_t excess = kv_work_excess(kv_op_fixed_work(op, &breath));
+    return excess > 0 && excess + cost->work > KV_WORK_MAX;
+}
+
 /* The estimated cost of a transaction may be too high even with no write in flight, since each
  * op must allow for the ops before it. Such a transaction runs on an overlay, as a script does,
  * where each op is measured against the state that it finds. */
@@ -378,7 +398,7 @@ bool node_multi_needs_overlay(const struct node *node, const struct client *clie
     if (request->type != REQUEST_OP || !kv_op_is_multi(&request->op) || node->kv == NULL)
         return false;
     const struct kv_cost cost = cost_of(node, client, request);
-    return why_too_much(node, &cost) != NULL ||
+    return why_too_much(node, &cost) != NULL || may_run_short(node, &request->op, &cost) ||
            (cost.moved_weight > 0 && node->raft.role == RAFT_LEADER &&
             !fits_store(node, (struct kv_cost){ 0 }, &cost));
 }

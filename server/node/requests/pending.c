@@ -181,7 +181,7 @@ void node_add_write(struct node *node, struct client *client, const struct reque
         state->size += encode_record(record, state->bytes + state->size, &node->steps);
     }
     pending.is_write = true;
-    pending_list_push(&state->requests, &pending, NULL);
+    (void)pending_list_add(&state->requests, &pending);
     client_set_cookie(client, state->batch_last);
 }
 
@@ -194,7 +194,7 @@ void node_add_own(struct node *node, const struct kv_record *record, const struc
     count_record(state, size, cost);
     node_reserve_batch(state, size);
     state->size += encode_record(record, state->bytes + state->size, &node->steps);
-    pending_list_push(&state->requests, &pending, NULL);
+    (void)pending_list_add(&state->requests, &pending);
 }
 
 static struct pending_request make_read(struct node *node, struct client *client,
@@ -302,7 +302,7 @@ void node_await_entry(struct node *node, struct client *client, const struct req
     assert(state->commands == 0);
     assert(batch->requests.count == 0);
     pending.is_write = true;
-    pending_list_push(&batch->requests, &pending, NULL);
+    (void)pending_list_add(&batch->requests, &pending);
     batch->members = (struct group_members){ 0 };
     batch->grown = batch->work = batch->given = batch->added = 0;
     batch->index = node->raft.last_index;
@@ -342,7 +342,7 @@ static uint64_t put_scripts_first(struct node *node)
     state->size += size;
     buffer_take(&scripts->commands, size);
     buffer_let_go(&scripts->commands);
-    pending_list_join(&scripts->requests, &state->requests);
+    pending_list_join(&scripts->requests, &state->requests, &node->steps);
     return scripts->clock_ms;
 }
 

@@ -40,20 +40,17 @@ uint8_t *pending_list_add(struct pending_list *list, const struct pending_reques
 }
 
 void pending_list_push(struct pending_list *list, const struct pending_request *pending,
-                       const uint8_t *bytes)
+                       const uint8_t *bytes, struct steps *steps)
 {
-    uint8_t *room = pending_list_add(list, pending);
-
-    if (pending->size > 0)
-        memcpy(room, bytes, pending->size);
+    steps_copy(steps, pending_list_add(list, pending), bytes, pending->size);
 }
 
-void pending_list_join(struct pending_list *first, struct pending_list *rest)
+void pending_list_join(struct pending_list *first, struct pending_list *rest, struct steps *steps)
 {
     const struct pending_list whole_of_rest = *rest;
 
     for (size_t i = 0; i < rest->count; i++)
-        pending_list_push(first, &rest->items[i], pending_list_bytes(rest, &rest->items[i]));
+        pending_list_push(first, &rest->items[i], pending_list_bytes(rest, &rest->items[i]), steps);
     *rest = *first;
     *first = whole_of_rest;
     pending_list_clear(first);

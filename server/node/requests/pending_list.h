@@ -39,11 +39,11 @@ struct pending_list {
 uint8_t *pending_list_add(struct pending_list *list, const struct pending_request *pending);
 /* Appends a request, and copies its `pending->size` bytes. */
 void pending_list_push(struct pending_list *list, const struct pending_request *pending,
-                       const uint8_t *bytes);
+                       const uint8_t *bytes, struct steps *steps);
 const uint8_t *pending_list_bytes(const struct pending_list *list,
                                   const struct pending_request *pending);
 /* Moves the requests of `first` to the front of `rest`, and leaves `first` empty. */
-void pending_list_join(struct pending_list *first, struct pending_list *rest);
+void pending_list_join(struct pending_list *first, struct pending_list *rest, struct steps *steps);
 /* Empties the list. Frees its memory if it is larger than usual. */
 void pending_list_clear(struct pending_list *list);
 void pending_list_release(struct pending_list *list);

@@ -40,6 +40,7 @@ static void confirm(struct client *client, enum subscription_kind kind, const ch
     const char *null = session->version == RESP_3 ? "_" : "$-1";
     char head[64], size[16], end[24];
 
+    steps_add(&client->clients->owner.steps);
     snprintf(size, sizeof size, "$%u\r\n", name == NULL ? 0 : name->size);
     client_put(client, head,
                (size_t)snprintf(head, sizeof head, "%c3\r\n$%zu\r\n%s\r\n%s",
@@ -212,8 +213,10 @@ void session_unsubscribe_all(struct client *client)
 {
     struct list_link *all = &client->session->subscriptions;
 
-    while (!list_is_empty(all))
+    while (!list_is_empty(all)) {
         subscriptions_remove(client, IN_SESSION(all->next));
+        steps_add(&client->clients->owner.steps);
+    }
 }
 
 /* -- PUBSUB ------------------------------------------------------------------------------------ */

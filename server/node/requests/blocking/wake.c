@@ -223,7 +223,7 @@ void node_wake_after(struct node *node, const struct kv_op *op)
     const uint64_t watched = (uint64_t)op->numbers[0];
     for (uint32_t i = 0; kv_op_next(op, &offset, &item); i++) {
         steps_add_bytes(&node->steps, item.size);
-        if (i >= 2 * watched && kv_op_decode(item.bytes, item.size, &one))
+        if (i >= 2 * watched && op_parse(item.bytes, item.size, &one))
             wake_after(node, &one, watched == 0 && !kv_op_moves_element(&one));
     }
 }

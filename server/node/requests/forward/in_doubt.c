@@ -104,7 +104,8 @@ static void pass_over(struct node *node, struct forward_queue *queue)
 
 /* Keeps the reply of a forwarded script. The leader logs that reply as the last op of the
  * script's record, unless it exceeds SCRIPT_LOGGED_BYTES_MAX. */
-static void keep_logged_reply(struct forward_queue *queue, const struct kv_record *record)
+static void keep_logged_reply(struct node *node, struct forward_queue *queue,
+                              const struct kv_record *record)
 {
     const struct kv_op op = kv_record_op(record);
     struct kv_argument item = { 0 };
@@ -113,7 +114,7 @@ static void keep_logged_reply(struct forward_queue *queue, const struct kv_recor
     size_t offset = 0;
 
     while (kv_op_next(&op, &offset, &item))
-        ;
+        steps_add(&node->steps);
     size_t before = queue->kept.size;
     offset = 0;
     if (!kv_op_is_multi(&op) || !kv_op_decode(item.bytes, item.size, &last) ||
@@ -127,7 +128,7 @@ static void keep_logged_reply(struct forward_queue *queue, const struct kv_recor
 
 /* Whether the leader ran a forwarded transaction as a script, which it does if the cost may be
  * too high. The record then differs from the request: it has the writes, and then the reply. */
-static bool ran_as_script(const struct node *node, const struct forward_queue *queue,
+static bool ran_as_script(struct node *node, const struct forward_queue *queue,
                           const struct kv_record *record)
 {
     const struct kv_op op = kv_record_op(record);
@@ -137,7 +138,7 @@ static bool ran_as_script(const struct node *node, const struct forward_queue *q
         return false;
     forward_codec_read_request(buffer_front(&queue->requests) + queue->seen_bytes, &request);
     return request.op.arguments_size != op.arguments_size ||
-           memcmp(request.op.arguments, op.arguments, op.arguments_size) != 0;
+           !steps_are_equal(&node->steps, request.op.arguments, op.arguments, op.arguments_size);
 }
 
 static void apply_next(struct node *node, struct forward_queue *queue,
@@ -152,7 +153,7 @@ static void apply_next(struct node *node, struct forward_queue *queue,
     } else if (queue == &node->forward.queues[QUEUE_SCRIPTS] ||
                ran_as_script(node, queue, record)) {
         kv_apply(node->kv, record, NULL);
-        keep_logged_reply(queue, record);
+        keep_logged_reply(node, queue, record);
     } else {
         kv_apply(node->kv, record, &listener);
         end_reply(queue, before);

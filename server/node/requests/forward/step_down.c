@@ -75,7 +75,8 @@ static void copy(struct node *node, struct collected *collected, const struct pe
 {
     request->acl_hash = pending->acl_hash;
     if (pending->type == REQUEST_SCRIPT) {
-        buffer_must_add(&collected->bytes, pending_list_bytes(list, pending), pending->size);
+        buffer_must_add_long(&collected->bytes, pending_list_bytes(list, pending), pending->size,
+                             &node->steps);
     } else if (!pending->is_write) {
         kv_op_read(pending_list_bytes(list, pending), pending->size, &request->op);
         put(node, collected, request);
@@ -211,7 +212,8 @@ static void push(struct node *node, const struct collected *collected, const str
         .noreply = pending->noreply,
     };
 
-    buffer_must_add(&queue->requests, buffer_front(&collected->bytes) + taken->offset, taken->size);
+    buffer_must_add_long(&queue->requests, buffer_front(&collected->bytes) + taken->offset,
+                         taken->size, &node->steps);
     if (client_holder(pending->client) != HOLDER_REFUSER)
         client_set_holder(pending->client, taken->size == 0 ? HOLDER_REFUSER : HOLDER_DEPOSED);
     forward_queue_push(queue, &forwarded);

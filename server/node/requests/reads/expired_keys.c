@@ -79,7 +79,7 @@ void node_serve_or_defer_read(struct node *node, struct pending_list *expiring,
                 : "the key has expired, and this node has not heard for long that the "
                   "log says so: ask another one");
     } else {
-        pending_list_push(expiring, pending, pending_list_bytes(list, pending));
+        pending_list_push(expiring, pending, pending_list_bytes(list, pending), &node->steps);
         set_deferred(pending->client, true);
     }
 }

@@ -170,7 +170,7 @@ static void move_after_writes(struct node *node, struct pending_list *list, uint
         struct node_batch *batch = &state->batches[pending->after % NODE_BATCHES_MAX];
         if (node_unapplied_batch(state, pending->after) == 0 || batch->index <= needed)
             continue;
-        pending_list_push(&batch->after, pending, pending_list_bytes(list, pending));
+        pending_list_push(&batch->after, pending, pending_list_bytes(list, pending), &node->steps);
         pending->client = NULL;
     }
 }

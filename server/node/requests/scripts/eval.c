@@ -60,11 +60,13 @@ static bool is_script(const struct kv_op *op)
 /* Runs one script or one plain op of a script run. An unknown op comes from a newer node. */
 static void run_one(struct node *node, const struct kv_op *op, struct buffer *reply)
 {
+    const struct kv_breath breath = breath_of(&node->steps);
+
     node->scripts.run.database = op->database;
     node->scripts.run.runs_script = is_script(op);
     if (is_script(op))
         run_script(node, op, reply);
-    else if (kv_op_is_valid(op) && !kv_op_has_flag(op, OP_NOT_IN_SCRIPTS))
+    else if (kv_op_check(op, &breath) && !kv_op_has_flag(op, OP_NOT_IN_SCRIPTS))
         node_script_execute(node, op, reply);
     else
         answer_put_error(reply, "ERR the leader does not know what it is asked: upgrade it");

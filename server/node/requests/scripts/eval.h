@@ -47,6 +47,7 @@ struct node_script_run {
     struct kv_record identity; /* the identity of a forwarded request: node_identify() */
     struct buffer writes;      /* the run's writes, encoded as the arguments of one MULTI op */
     uint32_t count, argument_count;
+    uint64_t fixed_work; /* of those ops: kv_op_fixed_work() */
     struct kv_cost cost; /* the sum of the estimated costs of the writes */
     uint64_t unheld;     /* the bytes of `cost` that the overlay's own size does not show */
     struct script_budget budget;

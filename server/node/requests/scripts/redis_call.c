@@ -6,12 +6,14 @@
 #include <string.h>
 
 #include "server/client/auth/acl.h"
+#include "server/client/encode.h"
 #include "server/client/redis/arguments.h"
 #include "server/client/redis/session.h"
 #include "server/node/state.h"
 #include "server/script/answer.h"
 
 #define NOTES_MAX 10 /* the most lines that redis.log() writes in a turn */
+#define WORK_MARGIN 8192u
 #define KEYS_A_PART 512u
 /* An overlay may use as much memory as StoreBytes, and at least this much. */
 #define OVERLAY_BYTES_MIN (UINT64_C(1) << 30)
@@ -127,15 +129,17 @@ bool node_may_log_literal(const struct node *node, size_t size)
 }
 
 /* Appends the op to the run's writes, which will enter the log. */
-static void keep_op(struct node_script_run *run, const struct kv_op *op)
+static void keep_op(struct node *node, const struct kv_op *op)
 {
+    struct node_script_run *run = &node->scripts.run;
     size_t size = kv_argument_size(kv_op_size(op));
 
     buffer_must_reserve(&run->writes, size);
-    kv_op_encode_argument(op, buffer_end(&run->writes));
+    encode_inner_op(op, buffer_end(&run->writes), &node->steps);
     buffer_added(&run->writes, size);
     run->count++;
     run->argument_count += op->count + 1;
+    run->fixed_work += kv_op_fixed_work(op, NULL);
 }
 
 void node_log_literal(struct node *node, const uint8_t *bytes, size_t size)
@@ -150,7 +154,7 @@ void node_log_literal(struct node *node, const uint8_t *bytes, size_t size)
     const char *error = op_make(scratch, &request);
     assert(error == NULL);
     (void)error;
-    keep_op(&node->scripts.run, &request.op);
+    keep_op(node, &request.op);
 }
 
 /* Fails one op of a script. The script goes on, and may catch the error. */
@@ -283,6 +287,23 @@ static void check_overlay(struct node *node)
             "ERR the script has used too many keys: the limit is StoreBytes, and at least 1 GiB";
 }
 
+/* Ends a run whose writes would take too long on every node. Their fixed work also lowers the bound on
+ * the rest when they are applied, and no op may fail there that has succeeded on the overlay. The
+ * logged reply is not counted yet, hence the margin. */
+static void check_work(struct node *node)
+{
+    struct node_script_run *run = &node->scripts.run;
+    const uint64_t fixed = run->fixed_work + WORK_MARGIN, excess = kv_work_excess(fixed);
+
+    if (excess == 0 || run->budget.reached != NULL)
+        return;
+    if (!node_runs_long_script(node))
+        run->budget.reached =
+            script_too_slow; /* restart it as a long script, the first of its entry */
+    else if (fixed > KV_WORK_MAX || excess + kv_overlay_work(node->scripts.overlay) > KV_WORK_MAX)
+        run->budget.reached = command_too_much_work;
+}
+
 void node_script_execute(struct node *node, const struct kv_op *given, struct buffer *reply)
 {
     struct kv_op copy = *given, *op = &copy; /* the overlay notes the hash of its key */
@@ -306,7 +327,7 @@ void node_script_execute(struct node *node, const struct kv_op *given, struct bu
         sum.uses_reserve |= run->uses_reserve;
         if (!may_write(node, op, &cost, &sum, reply))
             return;
-        keep_op(run, op);
+        keep_op(node, op);
         run->cost = sum;
         run->unheld += unheld_by(node, op, &cost);
     }
@@ -314,6 +335,7 @@ void node_script_execute(struct node *node, const struct kv_op *given, struct bu
         find_keys(node, op, &collector);
     else
         kv_overlay_apply(node->scripts.overlay, op, &listener);
+    check_work(node);
     /* any op may take long, so check the time */
     if (script_look(&run->budget) && node_runs_long_script(node))
         check_overlay(node);

@@ -112,16 +112,17 @@ static void load(struct scripts *interpreter, const struct kv_argument *source,
     put_text(reply, hash);
 }
 
-static void reply_exists(struct scripts *interpreter, const struct kv_op *op, struct buffer *reply)
+static void reply_exists(struct node *node, const struct kv_op *op, struct buffer *reply)
 {
     struct kv_argument hash, source;
     size_t offset = 0;
 
     answer_put(reply, &(struct kv_reply){ .type = KV_REPLY_ARRAY, .number = op->count });
-    while (kv_op_next(op, &offset, &hash))
-        answer_put(reply,
-                   &(struct kv_reply){ .type = KV_REPLY_NUMBER,
-                                       .number = scripts_find(interpreter, &hash, &source) });
+    while (kv_op_next(op, &offset, &hash)) {
+        const bool is_known = scripts_find(node->scripts.interpreter, &hash, &source);
+        answer_put(reply, &(struct kv_reply){ .type = KV_REPLY_NUMBER, .number = is_known });
+        steps_add(&node->steps);
+    }
 }
 
 enum client_verdict node_take_scripts(struct node *node, struct client *client,
@@ -136,7 +137,7 @@ enum client_verdict node_take_scripts(struct node *node, struct client *client,
         return CLIENT_LATER;
     node_make_interpreter(node);
     if ((int)op->opcode == SCRIPT_EXISTS) {
-        reply_exists(node->scripts.interpreter, op, &reply);
+        reply_exists(node, op, &reply);
     } else if ((int)op->opcode == SCRIPT_LOAD && kv_op_next(op, &offset, &source)) {
         load(node->scripts.interpreter, &source, &reply);
     } else {
