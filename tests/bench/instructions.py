@@ -2,6 +2,8 @@
 depend on what else the machine does: commands repeat within 1 %, BullMQ within 3 %."""
 
 import argparse
+import concurrent.futures
+import contextlib
 import pathlib
 import re
 import shutil
@@ -71,15 +73,21 @@ def count(options: argparse.Namespace, callgrind: Callgrind, store: Store, loads
 
 def measure(options: argparse.Namespace, directory: pathlib.Path) -> Iterator[Row]:
     clock = f"LD_PRELOAD={options.build / 'tests' / 'bench' / 'libturn_clock.so'}"
-    columns = {}
-    with tempfile.TemporaryDirectory() as folder:
-        callgrind = Callgrind(folder)
+    with contextlib.ExitStack() as stack:
+        def new_callgrind() -> Callgrind:
+            return Callgrind(stack.enter_context(tempfile.TemporaryDirectory()))
+
+        sides = {}
         for name, build in options.builds.items():
-            with Raftkv(name, build, directory, 1, RAFTKV_SETTINGS, callgrind.wrapper(clock)) as store:
-                columns[name] = count(options, callgrind, store, options.loads)
+            callgrind = new_callgrind()
+            sides[stack.enter_context(Raftkv(name, build, directory, 1, RAFTKV_SETTINGS, callgrind.wrapper(clock)))] = callgrind
         if options.rival:
-            with Redis(directory, options.rival, RIVAL_SETTINGS, callgrind.wrapper()) as store:
-                columns[store.name] = count(options, callgrind, store, options.loads)
+            callgrind = new_callgrind()
+            sides[stack.enter_context(Redis(directory, options.rival, RIVAL_SETTINGS, callgrind.wrapper()))] = callgrind
+        with concurrent.futures.ThreadPoolExecutor(len(sides)) as pool:
+            counts = {store.name: pool.submit(count, options, callgrind, store, options.loads)
+                      for store, callgrind in sides.items()}
+        columns = {name: future.result() for name, future in counts.items()}
     for i, load in enumerate(options.loads.values()):
         yield {"thousand instructions": load.title,
                **{name: f"{found[i] / 1000:.{0 if found[i] >= 1e5 else 1 if found[i] >= 1e4 else 2}f}"

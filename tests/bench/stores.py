@@ -92,7 +92,7 @@ class Replicated(Redis):
     waits = True
 
     def __init__(self, directory: pathlib.Path, program: str) -> None:
-        super().__init__(directory, program, ["--repl-diskless-sync-delay", 0])
+        super().__init__(directory, program, ["--repl-diskless-sync-delay", 0, "--hz", 500])  # it ends waits on time
         self.name = f"three of {self.name}"
         self.replicas = [Redis(directory, program, ["--replicaof", HOST, self.port]) for _ in range(2)]
         eventually("the replicas have begun", self.is_calm, START_SECONDS_MAX)

@@ -73,7 +73,7 @@ def measure(options: argparse.Namespace, directory: pathlib.Path) -> Iterator[Ro
         for load in options.loads.values():
             if isinstance(load, Jobs):  # BullMQ sends no WAITAOF
                 stores, size = [*ours, one], [max(1, round(JOBS * options.scale))]
-            else:  # a lone client's WAITAOF waits up to a second for a replica's next report
+            else:  # a lone client's WAITAOF would measure how often replicas are asked (workloads.NUDGE)
                 stores, size = [*ours, one, load.connections > 1 and three], [10**12, SECONDS * options.scale]
             runs = run_in_turns(options, list(filter(None, stores)), load, *size)
             for store in ours:

@@ -28,6 +28,9 @@ VALUE = "x" * 128
 STREAM_ENTRIES = 10_000  # as BullMQ keeps of its events
 WARM_JOBS = 100  # the first call of a script brings its source, and the worker keeps so many completed jobs
 WAITAOF = ("WAITAOF", 1, 1, 0)  # flushed here and at one replica
+# A replica reports a flush only when it is asked next, or once a second; and it is asked when a client begins to wait. So
+# when all clients of a load wait, they stand still. One more connection therefore waits in vain each millisecond.
+NUDGE = ("WAITAOF", 1, 3, 1)
 PREPARE_SECONDS_MAX = 120
 
 TINY = "return redis.call('INCR', KEYS[1])"
@@ -49,9 +52,12 @@ class Program:
         self.process = subprocess.Popen([str(word) for word in command], stdin=subprocess.PIPE, stdout=subprocess.PIPE,
                                         text=True, bufsize=1)
 
-    def ask(self, line: str) -> Result:
+    def tell(self, line: str) -> None:
         with contextlib.suppress(BrokenPipeError):
             self.process.stdin.write(line + "\n")
+
+    def ask(self, line: str) -> Result:
+        self.tell(line)
         answer = self.process.stdout.readline()
         if not answer:
             raise Failure(f"`{' '.join(self.process.args)}` ends with {self.process.wait()}")
@@ -89,28 +95,36 @@ class Commands:
     def connect(self, build: pathlib.Path, port: int, waits: bool = False,
                 in_step_with: int | None = None) -> Iterator["CommandClient"]:
         """`waits`: each pipeline that writes ends with WAITAOF. `in_step_with`: the server's process; see resp_load.c."""
-        pipeline = [*self.request] * self.depth + [WAITAOF] * (waits and self.writes)
-        with tempfile.NamedTemporaryFile() as file:
-            file.write(b"".join(map(encode, pipeline)))
-            file.flush()
-            with contextlib.closing(CommandClient(self, build / "tests" / "bench" / "resp_load", port, self.connections,
-                                                  self.keys, len(pipeline), file.name,
-                                                  *filter(None, [in_step_with]))) as client:
-                client.run(1)
-                yield client
+        waits = waits and self.writes
+        pipeline = [*self.request] * self.depth + [WAITAOF] * waits
+        with contextlib.ExitStack() as stack:
+            def command(commands: list[Command], connections: int) -> list[object]:
+                file = stack.enter_context(tempfile.NamedTemporaryFile())
+                file.write(b"".join(map(encode, commands)))
+                file.flush()
+                return [build / "tests" / "bench" / "resp_load", port, connections, self.keys, len(commands), file.name]
+
+            client = CommandClient(self, [*command(pipeline, self.connections), *filter(None, [in_step_with])],
+                                   command([NUDGE], 1) if waits else None)
+            stack.callback(client.close)
+            client.run(1)
+            yield client
 
 
 class CommandClient(Program):
-    def __init__(self, load: Commands, *command: object) -> None:
+    def __init__(self, load: Commands, command: list[object], nudger: list[object] | None) -> None:
         super().__init__(*command)
-        self.load = load
+        self.load, self.nudger = load, nudger
 
     def refill(self, count: int) -> None:
         """Commands use nothing up."""
 
     def run(self, count: int, seconds: float = 3600) -> Result:
         """Whole rounds of all connections, until so many requests are answered or the time is up."""
-        result = self.ask(f"{math.ceil(count / self.load.connections / self.load.depth)} {seconds}")
+        with contextlib.ExitStack() as stack:
+            if self.nudger:
+                stack.enter_context(contextlib.closing(Program(*self.nudger))).tell(f"{10**12} 3600")
+            result = self.ask(f"{math.ceil(count / self.load.connections / self.load.depth)} {seconds}")
         return dataclasses.replace(result, count=result.count * self.load.depth)
 
 
