@@ -111,7 +111,7 @@ static const struct {
     { XTRIM_ABOUT, 1, 900, 0, 100 },
     { XTRIM_ABOUT, 1, 444, 0, 500 },
     { XTRIM_ABOUT, 1, 1, 0, 900 },
-    { XTRIM_ABOUT, 1, 0, 0, 1000 },
+    { XTRIM_ABOUT, 1300, 0, 0, 1000 },
     { XTRIM_ABOUT, 1, 444, 30, 30 },
     { XTRIM_ABOUT, 1, 950, 30, 0 },
     { XTRIM_ABOUT, 1000, 990, 0, 8 },
