@@ -75,8 +75,8 @@ static const char *const vandals[] = {
     "cjson.decode_max_depth(1) assert(not pcall(cjson.decode, '[[]]'))",
     "cjson.decode_invalid_numbers(false) assert(not pcall(cjson.decode, '0x10'))",
     "cjson.encode_keep_buffer(false) assert(not cjson.encode_keep_buffer())",
-    "assert(not pcall(cjson.encode_sparse_array, true, 'wrong')) "
-    "assert(cjson.encode_sparse_array())",
+    ("assert(not pcall(cjson.encode_sparse_array, true, 'wrong')) "
+     "assert(cjson.encode_sparse_array())"),
     "for k, f in pairs(cjson) do if k == 'encode_max_depth' then f(1) end end",
     "local set = cjson.encode_max_depth set(5) cjson = nil cjson.encode_max_depth(1) set(1)",
 #endif
