@@ -76,16 +76,17 @@ def too_many_commands_or_elements_are_refused_as_a_whole(build):
 
 
 def a_huge_transaction_is_not_left_half_done(build):
-    """Its commands leave a quarter of the bound on other work, and its COPYs need more than that."""
+    """Its commands leave a quarter of the bound on other work, and its RENAMEs need more than that."""
     if IS_SHORT:
         print("  left out: it takes long")
         return
     with watched(build, keeps_leader=False) as site:
-        site.client.value("ZADD", "z", *(word for i in range(200) for word in (i, i)))
-        copies = encode(["COPY", "z", "copy", "REPLACE"]) * 20_000
-        reply = site.exchange(encode(["MULTI"]) + encode(["LSET", "l", 0, ""]) * 690_000 + copies + encode(["EXEC"]))
+        site.client.value("SET", "a", bytes(1 << 20))
+        renames = (encode(["RENAME", "a", "b"]) + encode(["RENAME", "b", "a"])) * 600
+        reply = site.exchange(encode(["MULTI"]) + encode(["SET", "k", 1]) + encode(["LREM", "l", 0, ""]) * 695_000 + renames +
+                              encode(["EXEC"]))
         check(reply.endswith(b"+QUEUED\r\n" + TOO_MANY), f"it is refused as a whole: {reply[-200:]!r}")
-        check(site.client.value("EXISTS", "copy") == 0, "nothing has an effect")
+        check(site.client.value("EXISTS", "k") == 0, "nothing has an effect")
 
 
 def in_one_batch(node, *commands):
