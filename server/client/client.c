@@ -243,7 +243,7 @@ static enum step run_large(struct client *client, struct input_budget *budget)
         return STEP_HELD;
     clients->large_ns = os_now_ns(clients->os);
     const enum step step = input_run(client, budget);
-    if (step == STEP_HELD || step == STEP_STARVES)
+    if (step == STEP_HELD || step == STEP_STARVES || step == STEP_QUEUED)
         client->held_until_ns = client_held_until_ns(client);
     clients->large_ns = 0;
     return step;
@@ -255,7 +255,8 @@ struct served {
     struct list_link held, starved;
 };
 
-static void run_client(struct client *client, struct input_budget *total, struct served *served)
+static enum step run_client(struct client *client, struct input_budget *total,
+                            struct served *served)
 {
     struct clients *clients = client->clients;
     uint32_t share = client_is_forwarded(client) ? CHANNEL_SHARE : 1;
@@ -264,7 +265,7 @@ static void run_client(struct client *client, struct input_budget *total, struct
     if (is_linked(&client->in_lingering)) {
         total->bytes -= total->bytes < CLIENT_SHARED_SIZE ? total->bytes : CLIENT_SHARED_SIZE;
         client_drop_input(client);
-        return;
+        return STEP_WAITS;
     }
     clients->parsing = client;
     enum step step =
@@ -277,16 +278,55 @@ static void run_client(struct client *client, struct input_budget *total, struct
     total->requests -= requests < total->requests ? requests : total->requests;
     watch_request(client, requests > 0);
     if (step == STEP_WAITS)
-        return; /* client_wake() puts it back on the list when something changes */
+        return step; /* client_wake() puts it back on the list when something changes */
     list_remove(&client->in_work);
     if (step == STEP_HELD)
         clients->held_until_ns = clients->now_ns + HELD_NS;
+    if (step == STEP_QUEUED)
+        clients->queued_until_ns = clients->now_ns + HELD_NS;
     struct list_link *held = requests > 0 ? &served->held : &clients->held;
     struct list_link *starved = requests > 0 ? &served->starved : &clients->starved;
     if (step == STEP_NEXT_TURN)
         queue_work(client);
+    else if (step == STEP_QUEUED)
+        list_append(&clients->queued, &client->in_work);
     else
         list_append(step == STEP_STARVES ? starved : held, &client->in_work);
+    return step;
+}
+
+static bool has_budget(const struct input_budget *total)
+{
+    return total->bytes > 0 && total->requests > 0;
+}
+
+static void run_list(struct clients *clients, struct list_link *due, struct input_budget *total,
+                     struct served *served)
+{
+    while (!list_is_empty(due) && has_budget(total) && !clients->is_full) {
+        struct client *client = CONTAINER_OF(due->next, struct client, in_work);
+        list_remove(&client->in_work);
+        (void)run_client(client, total, served);
+    }
+}
+
+/* Serves the queue until a connection has to wait again. That one stays first, unless it has had
+ * some requests taken. */
+static void run_queued(struct clients *clients, struct input_budget *total, struct served *served)
+{
+    clients->queued_until_ns = clients->now_ns;
+    while (!list_is_empty(&clients->queued) && has_budget(total)) {
+        struct client *client = CONTAINER_OF(clients->queued.next, struct client, in_work);
+        const uint32_t requests = total->requests;
+        list_remove(&client->in_work);
+        if (run_client(client, total, served) != STEP_QUEUED)
+            continue;
+        if (total->requests == requests) {
+            list_remove(&client->in_work);
+            list_append(clients->queued.next, &client->in_work);
+        }
+        return;
+    }
 }
 
 static void run_handshakes(struct clients *clients, struct input_budget *total,
@@ -299,7 +339,7 @@ static void run_handshakes(struct clients *clients, struct input_budget *total,
     do {
         struct client *client = CONTAINER_OF(clients->handshaking.next, struct client, in_work);
         list_remove(&client->in_work);
-        run_client(client, total, served);
+        (void)run_client(client, total, served);
         clients->shaken_ns = os_now_ns(clients->os);
     } while (!list_is_empty(&clients->handshaking) && clients->shaken_ns < end_ns);
 }
@@ -318,9 +358,10 @@ static bool may_offer_held(const struct clients *clients)
 static void run_clients(struct clients *clients)
 {
     struct input_budget total = { CLIENTS_TURN_BYTES, CLIENTS_TURN_REQUESTS };
-    struct list_link due;
+    struct list_link due, fresh;
     struct served served;
     list_init(&due);
+    list_init(&fresh);
     list_init(&served.held);
     list_init(&served.starved);
     if (clients->memory_was_released)
@@ -329,14 +370,13 @@ static void run_clients(struct clients *clients)
     if (may_offer_held(clients))
         list_move(&clients->held, &due);
     clients->has_completed = false;
-    list_move(&clients->runnable, &due);
+    list_move(&clients->runnable, &fresh);
     clients->is_full = false;
     run_handshakes(clients, &total, &served);
-    while (!list_is_empty(&due) && total.bytes > 0 && total.requests > 0 && !clients->is_full) {
-        struct client *client = CONTAINER_OF(due.next, struct client, in_work);
-        list_remove(&client->in_work);
-        run_client(client, &total, &served);
-    }
+    run_list(clients, &due, &total, &served);
+    run_queued(clients, &total, &served);
+    list_move(&fresh, &due);
+    run_list(clients, &due, &total, &served);
     list_move(&served.held, &clients->held);
     list_move(&served.starved, &clients->starved);
     list_move(&clients->runnable, &due); /* the rest is first in the next turn */
@@ -419,7 +459,8 @@ bool clients_busy(const struct clients *clients)
            !list_is_empty(&clients->handshaking) || !list_is_empty(&clients->flush) ||
            redis_is_busy(clients) ||
            (clients->memory_was_released && !list_is_empty(&clients->starved)) ||
-           (clients->has_completed && !list_is_empty(&clients->held));
+           (clients->has_completed &&
+            (!list_is_empty(&clients->held) || !list_is_empty(&clients->queued)));
 }
 
 uint64_t clients_deadline_ns(const struct clients *clients)
@@ -433,6 +474,8 @@ uint64_t clients_deadline_ns(const struct clients *clients)
                CONTAINER_OF(clients->lingering.next, struct client, in_lingering)->deadline_ns);
     if (!list_is_empty(&clients->held))
         sooner(&deadline_ns, clients->held_until_ns);
+    if (!list_is_empty(&clients->queued))
+        sooner(&deadline_ns, clients->queued_until_ns);
     if (!list_is_empty(&clients->delayed))
         sooner(&deadline_ns,
                CONTAINER_OF(clients->delayed.next, struct client, in_stalled)->stalled_ns);
@@ -508,6 +551,7 @@ struct clients *clients_new(struct os *os, struct reactor *reactor, struct liste
     list_init(&clients->runnable);
     list_init(&clients->starved);
     list_init(&clients->held);
+    list_init(&clients->queued);
     list_init(&clients->lingering);
     list_init(&clients->operators);
     list_init(&clients->flush);
@@ -568,7 +612,7 @@ bool clients_drained(const struct clients *clients)
 {
     return clients->outstanding == 0 && clients->unsent_bytes == 0 &&
            list_is_empty(&clients->runnable) && list_is_empty(&clients->held) &&
-           list_is_empty(&clients->starved);
+           list_is_empty(&clients->starved) && list_is_empty(&clients->queued);
 }
 
 bool clients_delivered(const struct clients *clients)

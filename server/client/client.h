@@ -42,6 +42,9 @@ enum client_verdict {
     CLIENT_NEXT_TURN, /* offer it again in the next turn */
     CLIENT_FULL,      /* like NEXT_TURN; the batch is full, so offer no other either */
     CLIENT_HELD,      /* offer it again when any request is completed, or after a while */
+    /* Like HELD, for requests that all wait for the same thing. They form a queue, and each turn
+     * offers them in order until one is queued again. So a long queue costs a turn nothing. */
+    CLIENT_QUEUED,
 };
 
 #define CLIENTS_OPERATORS_MAX 16
@@ -205,7 +208,7 @@ enum clients_admission {
 /* A user whom the cluster does not know counts as the default one. */
 enum clients_admission clients_admit(struct clients *clients, struct clients_visitor *visitor);
 
-/* Offers requests that are CLIENT_HELD again in the next clients_turn(). */
+/* Offers requests that are CLIENT_HELD or CLIENT_QUEUED again in the next clients_turn(). */
 void clients_offer_held(struct clients *clients);
 
 /* Shutdown: accepts no more connections. Requests that have arrived by now are answered, and then

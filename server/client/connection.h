@@ -5,7 +5,8 @@
  *     all         from accept until it is forgotten
  *     work        on `runnable`: may be read or parsed now; or on `starved`: its next request is a
  *                 read, and waits for memory for the reply; or on `held`: its next request is a
- *                 write, which the owner will accept later
+ *                 write, which the owner will accept later; or on `queued`: it is a script
+ *                 that waits for its turn
  *     flush       has something to send, or has to be ended, at the end of this turn
  *                 or on `handshaking`: its TLS handshake can go on; the newest first
  *     unfinished  waits for the rest of a request or TLS handshake; ordered by deadline
@@ -130,7 +131,7 @@ struct clients {
     int spare_fd;              /* to refuse a connection when there is no other; -1: none */
 
     struct list_link all, runnable, starved, held, flush, unfinished, stalled, lingering, operators;
-    struct list_link delayed, handshaking;
+    struct list_link delayed, handshaking, queued;
     uint64_t shaken_ns; /* when the handshakes of the last turn ended */
     struct password_source password_sources[PASSWORD_SOURCES_MAX];
     bool memory_was_released; /* since `starved` was last tried */
@@ -138,6 +139,7 @@ struct clients {
     bool is_full;             /* the owner takes no more in this turn */
     bool has_read_much;       /* the current request was a large read, answered at once */
     uint64_t held_until_ns;   /* when `held` is tried in any case */
+    uint64_t queued_until_ns; /* likewise */
     uint32_t operator_count, frozen_count;
 
     /* The elements of the current reply to a text client, which can only be printed as a whole. */
@@ -317,7 +319,7 @@ enum step input_ask(struct client *client, const struct request *request);
 bool input_may_answer(struct client *client);
 
 /* Receives and parses within `budget`, and subtracts what it has used. Returns what the connection
- * waits for: STEP_WAITS, STEP_NEXT_TURN, STEP_STARVES or STEP_HELD. */
+ * waits for: STEP_WAITS, STEP_NEXT_TURN, STEP_STARVES, STEP_HELD or STEP_QUEUED. */
 enum step input_run(struct client *client, struct input_budget *budget);
 /* Whether the client is blocked, and input_run() would read what it has sent since. */
 bool input_may_read_ahead(const struct client *client);

@@ -58,7 +58,8 @@ static uint64_t reply_cost(const struct client *client, struct request *request)
  * limit of the connection, the memory for all connections, and the limit of a turn, since all
  * reads of a round are answered in one turn. A single read is always admitted, even if its value
  * exceeds this node's limits. */
-static enum step admit_read(const struct client *client, uint64_t cost)
+static enum step admit_read(const struct client *client, const struct request *request,
+                            uint64_t cost)
 {
     const struct clients *clients = client->clients;
 
@@ -72,7 +73,8 @@ static enum step admit_read(const struct client *client, uint64_t cost)
     uint64_t counted =
         cost < CLIENT_READS_AT_ONCE_BYTES / 2 ? cost : CLIENT_READS_AT_ONCE_BYTES / 2;
     if (clients->reserved_bytes + counted > CLIENT_READS_AT_ONCE_BYTES)
-        return STEP_STARVES;
+        /* all scripts have the same cost, so none fits before the first in the queue */
+        return request->type == REQUEST_SCRIPT ? STEP_QUEUED : STEP_STARVES;
     uint64_t all = clients_memory(clients) + clients->reserved_bytes + cost;
     return all > clients->memory_max - clients->memory_max / 4 ? STEP_STARVES : STEP_DONE;
 }
@@ -152,6 +154,8 @@ static enum step hand_over(struct client *client, const struct request *request,
         return STEP_NEXT_TURN;
     case CLIENT_HELD:
         return STEP_HELD;
+    case CLIENT_QUEUED:
+        return STEP_QUEUED;
     }
     clients->stats.requests++;
     client->request_number = ++clients->request_numbers;
@@ -227,7 +231,7 @@ static enum step offer(struct client *client, struct request *request)
     }
     uint64_t cost = reply_cost(client, request);
     if (cost > 0) {
-        step = admit_read(client, cost);
+        step = admit_read(client, request, cost);
         if (step != STEP_DONE)
             return step;
     }
@@ -702,7 +706,8 @@ enum step input_run(struct client *client, struct input_budget *budget)
         bool could_receive = client->is_readable && budget->bytes > 0;
         bool could_parse = leftover_size(client) > 0 && leftover_size(client) >= client->input_need;
         enum step step = run_once(client, budget);
-        if (step == STEP_NEXT_TURN || step == STEP_STARVES || step == STEP_HELD)
+        if (step == STEP_NEXT_TURN || step == STEP_STARVES || step == STEP_HELD ||
+            step == STEP_QUEUED)
             return step;
         if (step == STEP_WAITS || step == STEP_ENDS)
             return STEP_WAITS;

@@ -75,6 +75,7 @@ enum step {
     STEP_NEXT_TURN, /* offer it again in the next turn */
     STEP_STARVES,   /* waits for memory */
     STEP_HELD,      /* the owner will accept it later */
+    STEP_QUEUED,    /* the same, but after those that were queued earlier */
     STEP_ENDS,      /* the connection takes no more requests */
 };
 

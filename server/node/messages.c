@@ -211,6 +211,7 @@ void node_on_peer_down(void *context, uint32_t id, const char *why)
     node_channels_lost(node, id);
     node_blocking_lost(node, id);
     node_leader_queue_lost(node, id);
+    exchange_peer_release(&node_known(node, id)->exchange);
     node_known(node, id)->is_linked = false;
     node_known(node, id)->lost_ns = node->now_ns;
     node_step(node, &event, NULL);

@@ -6,6 +6,7 @@
 
 #include "raft/raft.h"
 #include "server/entry.h"
+#include "server/node/requests.h"
 #include "server/node/snapshots.h"
 #include "server/peer/peer.h"
 
@@ -61,6 +62,7 @@ struct node_known {
     uint64_t pending_numsub;     /* the question that it has not answered; 0: none */
     uint64_t lost_ns;            /* when the connection was lost; 0: it is up, or there was none */
     struct node_outgoing outgoing;
+    struct exchange_peer exchange;
 };
 
 bool node_on_message(void *context, const struct raft_message *message,

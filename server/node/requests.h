@@ -27,4 +27,6 @@
 #include "server/node/requests/reconfigure.h"
 #include "server/node/requests/reply.h"
 #include "server/node/requests/scripts/eval.h"
+#include "server/node/requests/scripts/exchange.h"
 #include "server/node/requests/scripts/long_script.h"
+#include "server/node/requests/scripts/script_cache.h"

@@ -50,6 +50,7 @@ static int start_peers(struct node *node, struct error *error)
         .on_channel = node_on_channel,
         .on_summary = node_on_summary,
         .on_audience = node_on_numsub,
+        .on_script = node_on_script,
         .on_block = node_on_block,
         .on_part = node_on_part,
         .on_up = node_on_peer_up,

@@ -105,6 +105,7 @@ struct node {
     struct node_large large;
     struct node_scripts scripts;
     struct node_long_script long_script;
+    struct script_exchange exchange;
     struct node_group group;
     struct node_disk disk;
     struct node_memory memory;

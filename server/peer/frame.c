@@ -189,6 +189,16 @@ static const struct field audience_fields[] = {
     { BOOL, 45, offsetof(struct peer_numsub, is_sharded), 0 },
     { ZEROS, 46, 0, 2 },
 };
+static const struct field script_fields[] = {
+    { U32, 20, offsetof(struct peer_script, size), 0 },
+    { U64, 32, offsetof(struct peer_script, number), 0 },
+    { BYTES, 40, offsetof(struct peer_script, hash), SHA1_TEXT_SIZE },
+    { U32, 80, offsetof(struct peer_script, offset), 0 },
+    { U32, 84, offsetof(struct peer_script, total), 0 },
+    { U16, 88, offsetof(struct peer_script, kind), 0 },
+    { BOOL, 90, offsetof(struct peer_script, is_loaded), 0 },
+    { ZEROS, 91, 0, 5 },
+};
 
 #define FORM(size, fields) \
     { \
@@ -225,6 +235,7 @@ static const struct form {
     [FRAME_SUMMARY] = FORM(FRAME_SUMMARY_SIZE, summary_fields),
     [FRAME_AUDIENCE] = LOADED(FRAME_AUDIENCE_SIZE, audience_fields),
     [FRAME_WAIT] = LOADED(FRAME_WAIT_SIZE, wait_fields),
+    [FRAME_SCRIPT] = LOADED(FRAME_SCRIPT_SIZE, script_fields),
 };
 
 _Static_assert(FRAME_SIZE_MAX == 336, "frame.h says so");
@@ -408,6 +419,11 @@ static bool is_wait(const struct peer_block *wait)
            (wait->size > 0) == (wait->kind >= PEER_BLOCK_PART);
 }
 
+static bool is_script(const struct peer_script *script)
+{
+    return script->kind < PEER_SCRIPT_KIND_END && script->size <= PEER_SCRIPT_BYTES_MAX;
+}
+
 /* -- Parts whose size varies ------------------------------------------------------------------- */
 
 static bool load_host(const uint8_t *bytes, uint32_t size, struct peer_address *address)
@@ -500,6 +516,9 @@ static bool complete(const uint8_t *bytes, struct frame *frame)
     case FRAME_WAIT:
         frame->wait.bytes = load;
         return is_wait(&frame->wait);
+    case FRAME_SCRIPT:
+        frame->script.bytes = load;
+        return is_script(&frame->script);
     default:
         return true;
     }

@@ -152,6 +152,16 @@
  *     66     6     0
  *     72     …     0 to 65536 bytes: the call, or a part of it
  *
+ *     32           script (21; script.h): only to nodes with PEER_FEATURE_0_3
+ *     32     8     number of the request
+ *     40     40    hash of the source, in hexadecimal digits
+ *     80     4     offset of the piece
+ *     84     4     size of the source
+ *     88     2     kind
+ *     90     1     loaded
+ *     91     5     0
+ *     96     …     0 to 16384 bytes of the source
+ *
  * An append of one entry may have a load of 0: then the entry was sent before it, in pieces
  * (piece.h).
  *
@@ -176,7 +186,7 @@
  *      entry. (The node checks whether the first one fits its log.) Each block of a chunk has a
  *      right checksum. A part is not checked, since the frame that it belongs to is checked once it
  *      is complete. Nor is a channel, whose bytes come from a client, and go to one, without a
- *      checksum; nor an audience, which ends in an answer to a client.
+ *      checksum; nor an audience, which ends in an answer to a client; nor a script, whose receiver computes its hash.
  * The frame's checksum covers the size of the load, not its bytes: they have checksums of their
  * own, so that 4 MiB are summed only once.
  *
@@ -197,6 +207,7 @@
 #include "server/peer/piece.h"
 #include "server/peer/reason.h"
 #include "server/peer/report.h"
+#include "server/peer/script.h"
 #include "server/peer/snapshot.h"
 #include "server/peer/summary.h"
 
@@ -236,6 +247,7 @@
 #define FRAME_SUMMARY_SIZE 136
 #define FRAME_AUDIENCE_SIZE 48
 #define FRAME_WAIT_SIZE 72
+#define FRAME_SCRIPT_SIZE 96
 /* Header and body of the largest frame. */
 #define FRAME_SIZE_MAX (FRAME_APPEND_SIZE + 4 * RAFT_APPEND_ENTRIES_MAX)
 #define FRAME_CLUSTER_MAX 64 /* with the final NUL */
@@ -269,6 +281,7 @@ enum frame_type {
     FRAME_SUMMARY,
     FRAME_AUDIENCE,
     FRAME_WAIT,
+    FRAME_SCRIPT,
     FRAME_TYPE_END
 };
 
@@ -322,6 +335,7 @@ struct frame {
         struct peer_summary summary;
         struct peer_numsub audience;
         struct peer_block wait;
+        struct peer_script script;
     };
 };
 

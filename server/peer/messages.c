@@ -40,6 +40,7 @@ static frame_handler *const frame_table[FRAME_TYPE_END][LINK_TABLE_STATES] = {
     [FRAME_SUMMARY]      = { refuse_stranger,   refuse_frame,        up_on_news    },
     [FRAME_AUDIENCE]     = { refuse_stranger,   refuse_frame,        up_on_news    },
     [FRAME_WAIT]         = { refuse_stranger,   refuse_frame,        up_on_wait    },
+    [FRAME_SCRIPT]       = { refuse_stranger,   refuse_frame,        up_on_news    },
 };
 /* clang-format on */
 
@@ -103,6 +104,8 @@ static bool up_on_news(struct peers *peers, struct link *link, const struct fram
         owner->on_summary(owner->context, frame->from, &frame->summary);
     if (frame->type == FRAME_AUDIENCE && owner->on_audience != NULL)
         owner->on_audience(owner->context, frame->from, &frame->audience);
+    if (frame->type == FRAME_SCRIPT && owner->on_script != NULL)
+        owner->on_script(owner->context, frame->from, &frame->script);
     return true;
 }
 
@@ -351,6 +354,12 @@ void peers_send_numsub(struct peers *peers, uint32_t id, const struct peer_numsu
     if (peers_is_up(peers, id))
         bulk_queue(peers, peers_find(peers, id), FRAME_AUDIENCE, audience, audience->bytes,
                    audience->size);
+}
+
+void peers_send_script(struct peers *peers, uint32_t id, const struct peer_script *script)
+{
+    if (peers_is_current(peers, id))
+        bulk_queue(peers, peers_find(peers, id), FRAME_SCRIPT, script, script->bytes, script->size);
 }
 
 void peers_send_snapshot_reply(struct peers *peers, uint32_t id,

@@ -28,6 +28,7 @@
 #include "server/peer/piece.h"
 #include "server/peer/reason.h"
 #include "server/peer/report.h"
+#include "server/peer/script.h"
 #include "server/peer/snapshot.h"
 #include "server/peer/summary.h"
 #include "server/reactor.h"
@@ -118,6 +119,8 @@ struct peers_owner {
     void (*on_summary)(void *context, uint32_t from, const struct peer_summary *summary);
     /* A question about subscribers, or an answer. NULL: ignored. */
     void (*on_audience)(void *context, uint32_t from, const struct peer_numsub *audience);
+    /* A request about the sources of scripts, or a reply. NULL: ignored. */
+    void (*on_script)(void *context, uint32_t from, const struct peer_script *script);
     /* A piece of a forward channel. NULL: ignored. */
     void (*on_channel)(void *context, uint32_t from, const struct peer_channel *channel);
     /* About a client that waits. NULL: ignored. */
@@ -252,6 +255,8 @@ void peers_send_summary(struct peers *peers, uint32_t id, const struct peer_summ
 
 /* Sends a question about subscribers, or an answer; the bytes are copied. Dropped silently while the link is down. */
 void peers_send_numsub(struct peers *peers, uint32_t id, const struct peer_numsub *audience);
+/* Sends a message about scripts; the bytes are copied. Dropped silently unless peers_is_current(). */
+void peers_send_script(struct peers *peers, uint32_t id, const struct peer_script *script);
 
 /* -- Large entries (piece.h) ------------------------------------------------------------------- */
 

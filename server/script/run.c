@@ -276,6 +276,14 @@ static void drop_functions(lua_State *lua)
     script_of(lua)->compiled_bytes = 0;
 }
 
+static void push_function_key(lua_State *lua, const struct script *script)
+{
+    if (script->id != 0)
+        lua_pushnumber(lua, (lua_Number)script->id);
+    else
+        lua_pushlstring(lua, (const char *)script->source, script->source_size);
+}
+
 /* As compile(), but each source is compiled only once. */
 static bool push_function(lua_State *lua, struct scripts *scripts)
 {
@@ -283,7 +291,7 @@ static bool push_function(lua_State *lua, struct scripts *scripts)
     const size_t size = scripts->script->source_size;
 
     lua_rawgeti(lua, LUA_REGISTRYINDEX, KEPT_FUNCTIONS);
-    lua_pushlstring(lua, source, size);
+    push_function_key(lua, scripts->script);
     lua_rawget(lua, -2);
     if (lua_isfunction(lua, -1))
         return true;
@@ -293,7 +301,7 @@ static bool push_function(lua_State *lua, struct scripts *scripts)
         drop_functions(lua);
     scripts->compiled_bytes += size + CHUNK_BYTES;
     lua_rawgeti(lua, LUA_REGISTRYINDEX, KEPT_FUNCTIONS);
-    lua_pushlstring(lua, source, size);
+    push_function_key(lua, scripts->script);
     lua_pushvalue(lua, -3);
     lua_rawset(lua, -3);
     lua_pop(lua, 1);
@@ -447,6 +455,7 @@ struct scripts *scripts_new(const struct script_host *host, size_t memory_max)
     if (scripts == NULL)
         return NULL;
     scripts->host = *host;
+    script_open_known(scripts);
     scripts->seed = host->seed;
     scripts->memory_max = memory_max;
     scripts->lua = lua_newstate(allocate, scripts);

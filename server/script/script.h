@@ -46,6 +46,7 @@ struct script {
     uint32_t key_count, argument_count;
     bool reads_only; /* may not call commands that write */
     struct script_budget *budget;
+    uint64_t id; /* of a known script, so that its source need not be compared; 0: none */
 };
 
 /* What this program lacks for scripts, as a sentence; NULL: nothing. */
@@ -68,7 +69,13 @@ void scripts_clean(struct scripts *scripts);
 /* Remembers a script. `is_loaded`: separately from scripts that were only run, since there may be
  * many of those. Returns NULL; or an error in Redis's words, borrowed until the next call. */
 const char *scripts_learn(struct scripts *scripts, const void *source, size_t size, bool is_loaded);
-/* `hash` has 40 digits, in upper or lower case. The source is borrowed until the next call. */
+
+struct known_script {
+    struct kv_argument source; /* borrowed until a script is learned or forgotten */
+    uint64_t id;               /* never 0, nor used for another source by this interpreter */
+    bool is_loaded;
+};
+/* `hash` has 40 digits, in upper or lower case. */
 bool scripts_find(struct scripts *scripts, const struct kv_argument *hash,
-                  struct kv_argument *source);
+                  struct known_script *found);
 void scripts_forget(struct scripts *scripts);

@@ -13,15 +13,22 @@
 #include <lauxlib.h>
 #include <lua.h>
 
+#include "server/base/list.h"
 #include "server/script/blocks.h"
 #include "server/script/script.h"
 
 #define KNOWN_BUCKET_BITS 10
 
+struct known_kind {
+    struct list_link sources; /* the one that was unused for longest comes first */
+    size_t bytes;
+};
+
 /* Sources by their hashes. */
 struct known {
     struct known_source *buckets[1u << KNOWN_BUCKET_BITS];
-    size_t bytes;
+    struct known_kind loaded, seen; /* by SCRIPT LOAD, and by EVAL */
+    uint64_t last_id;
 };
 
 /* What outlives a run, by its index in Lua's registry. */
@@ -29,7 +36,7 @@ enum kept {
     KEPT_NAMES = 1, /* the globals by their names; for a library, the metatable of its views */
     KEPT_GLOBALS_METATABLE,
     KEPT_NEW_CJSON, /* cjson.new */
-    KEPT_FUNCTIONS, /* compiled scripts by their sources */
+    KEPT_FUNCTIONS, /* compiled scripts by their sources, or by their ids */
     KEPT_RUN,       /* functions of run.c: to push a function of C would allocate */
     KEPT_EXPLAIN,
     KEPT_ERROR, /* of the last script_check_source() */
@@ -42,9 +49,9 @@ struct scripts {
     uint32_t frees;
     int cycles_left; /* garbage collection cycles: see scripts_clean() */
     struct blocks blocks;
-    struct known loaded, seen; /* by SCRIPT LOAD, and by EVAL */
-    size_t compiled_bytes;     /* of KEPT_FUNCTIONS */
-    uint64_t seed;             /* of the last run */
+    struct known known;
+    size_t compiled_bytes; /* of KEPT_FUNCTIONS */
+    uint64_t seed;         /* of the last run */
 
     /* The current run. */
     const struct script *script; /* NULL: none */
@@ -85,6 +92,9 @@ int script_raise(lua_State *lua, const char *text);
 
 /* NULL if the source compiles; or the error, borrowed until the next call. */
 const char *script_check_source(struct scripts *scripts, const char *source, size_t size);
+
+/* known.c: for a new interpreter */
+void script_open_known(struct scripts *scripts);
 
 /* globals.c. For a new interpreter: no names yet. */
 void script_open_globals(lua_State *lua);

@@ -51,9 +51,9 @@ const char *scripts_learn(struct scripts *scripts, const void *source, size_t si
 }
 
 bool scripts_find(struct scripts *scripts, const struct kv_argument *hash,
-                  struct kv_argument *source)
+                  struct known_script *found)
 {
-    (void)scripts, (void)hash, (void)source;
+    (void)scripts, (void)hash, (void)found;
     return false;
 }
 

@@ -84,6 +84,9 @@ static size_t encode(uint8_t *bytes, const struct frame *frame, const struct ent
     case FRAME_AUDIENCE:
         return add_load(bytes, frame_encode(FRAME_AUDIENCE, bytes, from, to, &frame->audience),
                         frame->audience.bytes, frame->audience.size);
+    case FRAME_SCRIPT:
+        return add_load(bytes, frame_encode(FRAME_SCRIPT, bytes, from, to, &frame->script),
+                        frame->script.bytes, frame->script.size);
     case FRAME_WAIT:
         return add_load(bytes, frame_encode(FRAME_WAIT, bytes, from, to, &frame->wait),
                         frame->wait.bytes, frame->wait.size);
@@ -301,6 +304,14 @@ static void mend_wait(uint8_t *bytes, size_t size)
     memset(bytes + 65, 0, 7);
 }
 
+static void mend_script(uint8_t *bytes, size_t size)
+{
+    store_u32(bytes + 20, (uint32_t)((size - FRAME_SCRIPT_SIZE) % (PEER_SCRIPT_BYTES_MAX + 1)));
+    store_u16(bytes + 88, bytes[88] % PEER_SCRIPT_KIND_END);
+    bytes[90] &= 1;
+    memset(bytes + 91, 0, 5);
+}
+
 static void mend_piece(uint8_t *bytes, size_t size)
 {
     uint32_t piece = 1 + bytes[21] % (uint32_t)(size - FRAME_PIECE_SIZE);
@@ -328,7 +339,7 @@ static void mend_piecewise(uint8_t *bytes)
 static void mend(uint8_t *bytes, size_t size)
 {
     static const uint8_t sizes[FRAME_TYPE_END] = { 32, 128, 104, 32, 80, 96,  64, 48,  40, 80, 72,
-                                                   48, 40,  48,  32, 64, 120, 64, 136, 48, 72 };
+                                                   48, 40,  48,  32, 64, 120, 64, 136, 48, 72, 96 };
     uint16_t type = bytes[14] % FRAME_TYPE_END;
     uint32_t body_end = sizes[type];
     bool is_piecewise = type == FRAME_APPEND && (bytes[15] & 1) != 0;
@@ -386,6 +397,8 @@ static void mend(uint8_t *bytes, size_t size)
         mend_summary(bytes);
     if (type == FRAME_WAIT)
         mend_wait(bytes, size);
+    if (type == FRAME_SCRIPT)
+        mend_script(bytes, size);
     store_u32(bytes + 4, crc32c(0, bytes + 8, body_end - 8));
 }
 

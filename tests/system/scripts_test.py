@@ -2,6 +2,7 @@
 """Scripts from all nodes at once, while the leader changes: nothing comes between what one reads and what it writes."""
 
 import contextlib
+import hashlib
 import itertools
 import pathlib
 import random
@@ -11,7 +12,10 @@ import shlex
 import threading
 import time
 
-from cluster import CALM, Cluster, Node, Settings, Workers, check, cpu_seconds, eventually, patience, rss_bytes, run
+from cluster import CALM, Cluster, Node, Settings, Workers, check, cpu_seconds, eventually, make_whole, patience, rss_bytes, run
+from long_work import Site
+from membership import hand_over
+from released import build_released
 from resp import Refused, Resp, ask_anew, encode
 
 ADD = "local n = redis.call('GET', KEYS[1]) redis.call('SET', KEYS[1], (n or 0) + ARGV[1]) return redis.call('GET', KEYS[1])"
@@ -328,6 +332,75 @@ def scripts_do_much_with_one_call(build):
             check(answers[-1].startswith(b"*300\r\n*2\r\n"), f"a transaction searches a lot: {answers[-1][:90]}")
 
 
+def exists(node, *digests):
+    with Resp(node.client_port, patience(10)) as client:
+        return client.value("SCRIPT", "EXISTS", *digests)
+
+
+def sent_bytes(node):
+    return int(node.status(patience(10))["peers_sent_bytes"])
+
+
+def a_script_is_known_at_every_node(build):
+    source = "return redis.call('INCR', KEYS[1]) --" + "x" * 40_000
+    with Cluster(build, 3, CALM) as cluster:
+        site = Site(cluster)
+        leader, one, other = site.leader, site.follower, site.other
+        with site.client as client:
+            client.value("EVAL", source, 1, "n")
+            seen = hashlib.sha1(source.encode()).hexdigest()
+            before = sent_bytes(one)
+            check([client.value("EVALSHA", seen, 1, "n") for _ in range(20)][-1] == 21, "the leader finds the source")
+            check(sent_bytes(one) - before < 2 * len(source), "which crosses the network once")
+            check(exists(other, "0" * 40, seen.upper(), "short") == [0, 1, 0], "any node finds it")
+            check(client.value("SCRIPT", "FLUSH") == "OK", "a flush")
+            check([exists(node, seen) for node in cluster.nodes] == [[0]] * 3, "holds for all nodes")
+            answers = client.ask_all([["MULTI"], ["EVALSHA", seen, 1, "n"], ["EXEC"], ["EVALSHA", seen, 1, "n"]])
+            check(all(b"-NOSCRIPT" in answer for answer in answers[2:]), f"and nothing runs: {answers}")
+            slow = "local t = os.clock() while os.clock() < t + 0.03 do end return 1"
+            loaded = [client.value("SCRIPT", "LOAD", each) for each in (source, "", slow)]
+            check(client.value("EVALSHA", loaded[2], 0) == 1, "a long script runs by its hash")
+        one.kill()
+        check(exists(other, *loaded) == [1, 1, 1], "loaded scripts outlive the node that has loaded them")
+        leader.kill()
+        one.start()
+        cluster.leader()
+        with Resp(one.client_port, patience(10)) as client:
+            answers = client.ask_all([["MULTI"], ["EVALSHA", loaded[1], 0], ["EVALSHA", loaded[0], 1, "n"], ["EXEC"]])
+            check(answers[-1] == b"*2\r\n$-1\r\n:22\r\n", f"and the leader; a restarted node gets them back: {answers[-1]}")
+
+
+def a_node_that_hangs_delays_one_search_for_a_script(build):
+    with Cluster(build, 3, {**CALM, "HeartbeatMs": 200}) as cluster, Resp(cluster.start().client_port, patience(10)) as client:
+        make_whole(cluster)
+        hung = cluster.followers()[0]
+        digest = client.value("SCRIPT", "LOAD", "return 1")
+        hung.pause()
+        began = time.monotonic()
+        answers = client.ask_all([["EVALSHA", f"{i:040}", 0] for i in range(40)] + [["SCRIPT", "FLUSH"]])
+        check(all(answer.startswith(b"-NOSCRIPT") for answer in answers[:-1]), "unknown scripts are refused")
+        check(time.monotonic() - began < 5, "without waiting for each")
+        hung.resume()
+        eventually("the late node flushes too", lambda: exists(hung, digest) == [0])
+
+
+def a_released_node_gets_sources(build):
+    released = build_released()
+    if released is None:
+        return
+    with Cluster(build, 3, CALM) as cluster:
+        old, new, other = cluster.nodes
+        old.build = released
+        cluster.start()
+        for leader, loader, asked in (old, new, other), (new, other, other), (new, old, old):
+            hand_over(cluster, leader)
+            with Resp(loader.client_port, patience(10)) as first, Resp(asked.client_port, patience(10)) as second:
+                digest = first.value("SCRIPT", "LOAD", f"return {leader.id}{loader.id}")
+                check(second.value("EVALSHA", digest, 0) == 10 * leader.id + loader.id, f"node {leader.id} runs it")
+                check(first.value("SCRIPT", "FLUSH") == "OK" and exists(asked, digest) == [0], "it is flushed")
+        check(not any(node.grep("peer refused") for node in cluster.nodes), "no node gets a frame that it does not know")
+
+
 def a_write_with_an_id_counts_once(build):
     """As docs/redis/failover.md shows it. The first answer is lost with its node."""
     page = (pathlib.Path(__file__).parents[2] / "docs" / "redis" / "failover.md").read_text(encoding="utf-8")
@@ -349,5 +422,6 @@ run(no_update_is_lost, a_lock_outlives_its_leader, a_script_is_refused_while_not
     what_a_script_may_not_call_is_logged, what_reaches_a_limit_is_logged,
     who_waits_for_a_script_does_not_spin, no_script_knows_of_a_death_before_the_log_does,
     those_that_run_together_share_their_limits, a_transaction_has_the_time_of_one_script, scripts_do_much_with_one_call,
+    a_script_is_known_at_every_node, a_node_that_hangs_delays_one_search_for_a_script, a_released_node_gets_sources,
     a_write_with_an_id_counts_once,
     seconds=90)

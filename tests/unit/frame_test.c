@@ -427,6 +427,21 @@ static void make_wait(struct sample *sample)
     sample->size += wait.size;
 }
 
+static void make_script(struct sample *sample)
+{
+    const struct peer_script script = { .number = UINT64_MAX,
+                                        .hash = "e0e1f9fabfc9d4800c877a703b823ac0578ff8d",
+                                        .offset = 3,
+                                        .total = 8,
+                                        .kind = PEER_SCRIPT_FOUND,
+                                        .is_loaded = true,
+                                        .size = 5 };
+
+    sample->size = frame_encode(FRAME_SCRIPT, sample->bytes, 3, 1, &script);
+    memcpy(sample->bytes + sample->size, "urn 1", script.size);
+    sample->size += script.size;
+}
+
 static void make_wait_ended(struct sample *sample)
 {
     const struct peer_block wait = {
@@ -503,6 +518,7 @@ static const struct {
     { "question about an audience", make_audience_question, FRAME_AUDIENCE },
     { "answer about an audience", make_audience_answer, FRAME_AUDIENCE },
     { "wait", make_wait, FRAME_WAIT },
+    { "piece of a script", make_script, FRAME_SCRIPT },
     { "end of a wait", make_wait_ended, FRAME_WAIT },
     { "report of an empty log", make_report_of_nothing, FRAME_REPORT },
     { "requests", make_requests, FRAME_CHANNEL },
@@ -583,6 +599,10 @@ static size_t encode_again(uint8_t *bytes)
         return add_load(bytes,
                         frame_encode(FRAME_AUDIENCE, bytes, frame.from, frame.to, &frame.audience),
                         frame.audience.bytes, frame.audience.size);
+    case FRAME_SCRIPT:
+        return add_load(bytes,
+                        frame_encode(FRAME_SCRIPT, bytes, frame.from, frame.to, &frame.script),
+                        frame.script.bytes, frame.script.size);
     case FRAME_WAIT:
         return add_load(bytes, frame_encode(FRAME_WAIT, bytes, frame.from, frame.to, &frame.wait),
                         frame.wait.bytes, frame.wait.size);
@@ -660,6 +680,7 @@ START_TEST(a_changed_byte_is_never_read_as_a_frame)
                  : kinds[_i].type == FRAME_PIECE    ? FRAME_PIECE_SIZE
                  : kinds[_i].type == FRAME_CHANNEL  ? FRAME_CHANNEL_SIZE
                  : kinds[_i].type == FRAME_AUDIENCE ? FRAME_AUDIENCE_SIZE
+                 : kinds[_i].type == FRAME_SCRIPT   ? FRAME_SCRIPT_SIZE
                  : kinds[_i].type == FRAME_WAIT     ? FRAME_WAIT_SIZE
                                                     : sample.size;
     ck_assert_int_eq(decode(sample.bytes, sample.size), FRAME_WHOLE); /* and leaves its traces */
@@ -1029,6 +1050,8 @@ static const struct {
     { "piece of no entry", make_piece, 56, 4, 63, FRAME_BAD_FIELD },
     { "piece of too large an entry", make_piece, 56, 4, ENTRY_SIZE_MAX + 1, FRAME_BAD_FIELD },
     { "piece as a part", make_piece, 14, 2, FRAME_PART, FRAME_BAD_FIELD },
+    { "kind of a script", make_script, 88, 2, PEER_SCRIPT_KIND_END, FRAME_BAD_FIELD },
+    { "long piece of a script", make_script, 20, 4, PEER_SCRIPT_BYTES_MAX + 1, FRAME_BAD_FIELD },
     { "type 14", make_piece, 14, 2, 14, FRAME_BAD_TYPE },
     { "entry that has come, of no size", make_piecewise, 80, 4, 63, FRAME_BAD_FIELD },
     { "entry that has come, too large", make_piecewise, 80, 4, ENTRY_SIZE_MAX + 1,

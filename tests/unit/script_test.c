@@ -586,14 +586,14 @@ START_TEST(scripts_are_known_by_their_hash)
     const struct kv_argument hash = { (const uint8_t *)"E0E1F9FABFC9D4800C877A703B823AC0578FF8DB",
                                       40 };
     const struct kv_argument cut = { hash.bytes, 39 };
-    struct kv_argument found;
+    struct known_script found;
     struct host host;
 
     host_start(&host);
     ck_assert(!scripts_find(host.scripts, &hash, &found));
     ck_assert_ptr_null(scripts_learn(host.scripts, source, strlen(source), true));
     ck_assert(scripts_find(host.scripts, &hash, &found));
-    ck_assert(is(&found, source));
+    ck_assert(is(&found.source, source) && found.is_loaded);
     ck_assert(!scripts_find(host.scripts, &cut, &found));
     for (int i = 0; i < 4000;
          i++) { /* many that are run once take no place from one that was loaded */
@@ -614,11 +614,11 @@ END_TEST
 static bool knows(struct host *host, const char *source)
 {
     char text[SHA1_TEXT_SIZE + 1];
-    struct kv_argument found;
+    struct known_script found;
 
     sha1_text(source, strlen(source), text);
     const struct kv_argument hash = { (const uint8_t *)text, SHA1_TEXT_SIZE };
-    return scripts_find(host->scripts, &hash, &found) && is(&found, source);
+    return scripts_find(host->scripts, &hash, &found) && is(&found.source, source);
 }
 
 START_TEST(known_scripts_have_a_bound)
@@ -635,6 +635,7 @@ START_TEST(known_scripts_have_a_bound)
         snprintf(source, sizeof source, "return %d", i);
         ck_assert_ptr_null(scripts_learn(host.scripts, source, strlen(source), false));
         ck_assert(i != 10000 || (knows(&host, "return 1") && knows(&host, "return 5000")));
+        ck_assert(i % 1000 != 0 || knows(&host, "return 0")); /* one that is in use stays */
     }
     ck_assert(knows(&host, source));
     ck_assert(!knows(&host, ""));

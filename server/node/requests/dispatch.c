@@ -267,7 +267,9 @@ static bool needs_text_error(const struct node *node, const struct client *clien
 static enum client_verdict hold_for_script(struct node *node, struct client *client,
                                            const struct request *request)
 {
-    if (!node_script_refuses_writes(node) || request->noreply || request->may_be_held)
+    if (!node_script_refuses_writes(node))
+        return request->type == REQUEST_SCRIPT ? CLIENT_QUEUED : CLIENT_HELD;
+    if (request->noreply || request->may_be_held)
         return CLIENT_HELD;
     if (needs_text_error(node, client, request))
         return node_refuse(client, request, REPLY_BUSY, &SCRIPT_BUSY[sizeof "BUSY"],
@@ -291,6 +293,11 @@ static enum client_verdict route(struct node *node, struct client *client,
     if (client_is_forwarded(client) && request->type != REQUEST_INDEX &&
         !node_acl_is_current(node, request->acl_hash))
         return node_reply_error(client, request, node_acl_changed_error);
+    if (request->type == REQUEST_SCRIPT &&
+        !node_cache_scripts(node, client, &request->op,
+                            client_is_forwarded(client) ? node_channel_from(client)
+                                                        : RAFT_NODE_NONE))
+        return CLIENT_HELD;
     if (request->type == REQUEST_SCRIPT && !client_is_forwarded(client)) {
         const char *error = node_resolve_scripts(node, request, &resolved);
         if (error != NULL)

@@ -33,6 +33,7 @@ enum answer {
     NUMBER = 'n',   /* the request's number */
     VALUE = 'v',    /* a value */
     BOTH = 's',     /* an array of the number and a value */
+    TAUGHT = 't',   /* the same, after which the node knows the script */
     EXEC = 'x',     /* the same, or null */
     EXEC_ONE = 'y', /* an array of the number, or null */
 };
@@ -42,6 +43,9 @@ enum answer {
 #define LOCK "'" PIPELINE_MARK "lock'"
 #define LIST PIPELINE_MARK "list"
 #define STREAM PIPELINE_MARK "stream"
+/* A script that is sent now as its source, and now as its SHA-1. */
+#define KNOWN "return {ARGV[1],redis.call('set',KEYS[1],ARGV[1],'get')}"
+#define KNOWN_HASH "a481b8521ce67331dfc9b4a93f9d4663b4ad8660"
 /* Around the time from which a script is a long one. */
 #define WORK "local start=os.clock() while os.clock()<start+0.005+%/2000 do end "
 
@@ -58,6 +62,8 @@ static const struct row {
     { FEATURE_SCRIPTS, false, "s", "EVAL \"return {'$'," READ "}\" 1 " KEY },
     { FEATURE_SCRIPTS, true, "s",
       "EVAL \"return {'$',redis.call('set',KEYS[1],$,'get')}\" 1 " KEY },
+    { FEATURE_SCRIPTS, true, "t", "EVAL \"" KNOWN "\" 1 " KEY " $" },
+    { FEATURE_SCRIPTS, true, "s", "EVALSHA " KNOWN_HASH " 1 " KEY " $" },
     { FEATURE_SCRIPTS | FEATURE_EXPIRY, false, "o",
       "EVAL \"for i=1,20 do redis.call('set',KEYS[1]..i,$,'px',i) end return 1\" 1 " PIPELINE_MARK
       "brief" },
@@ -118,6 +124,7 @@ struct pipeline {
     uint32_t written;             /* the last write that was acknowledged; 0: none */
     bool is_doubted[NUMBERS_MAX]; /* writes whose outcome is unknown */
     enum watch watch;
+    bool is_known; /* its node has run KNOWN for it */
 };
 
 struct pipelines {
@@ -268,6 +275,9 @@ static bool take_answer(struct pipeline *pipeline, struct text *text)
         return take_own_number(pipeline, text);
     case VALUE:
         return take_value(pipeline, text);
+    case TAUGHT:
+        pipeline->is_known = true;
+        return take_both(pipeline, text);
     case BOTH:
         return take_both(pipeline, text);
     case EXEC:
@@ -283,6 +293,8 @@ static void take_error(struct pipeline *pipeline, struct text *text)
 
     if (awaited->answer == WATCHED)
         pipeline->watch = WATCH_REFUSED;
+    if (take(text, "-NOSCRIPT") && pipeline->is_known)
+        fail(pipeline, "S41", "its node has the script, and the leader has not found it");
     if (!take(text, "-UNKNOWN"))
         return;
     if (!oracle_may_be_unknown(pipeline->all->options.oracle, pipeline->talker.node,
@@ -404,6 +416,7 @@ static void connect_anew(struct pipeline *pipeline, char text[TALKER_OUT_SIZE])
     pipeline->key = ++pipeline->all->connections;
     pipeline->asked = pipeline->written = 0;
     pipeline->watch = WATCH_NONE;
+    pipeline->is_known = false;
     memset(pipeline->is_doubted, 0, sizeof pipeline->is_doubted);
     snprintf(text, TALKER_OUT_SIZE, "SELECT %d\r\n", PIPELINE_DATABASE);
     pipeline->awaited[pipeline->count++] = (struct awaited){ .answer = BEGUN };

@@ -20,41 +20,52 @@
 #define TURN_REPLY_BYTES (1u << 20)
 /* A script run that takes longer than this is restarted as a long script. */
 #define FIRST_TRY_NS 10000000u
+#define FEW_ARGUMENTS 32 /* so many need no allocation */
 
 /* -- Script runs------------------------------------------------------------------------------- */
 
-/* Runs the Lua source in an EVAL op, with the op's keys and arguments. */
+/* Runs an EVAL or EVALSHA op. */
 static void run_script(struct node *node, const struct kv_op *op, struct buffer *reply)
 {
-    struct script_budget *budget = &node->scripts.run.budget;
+    struct node_script_run *run = &node->scripts.run;
+    struct kv_argument few[FEW_ARGUMENTS], name;
     size_t offset = 0;
 
-    budget->answer_bytes = (uint32_t)node_reply_room(node, reply);
-    struct kv_argument *arguments = calloc(op->count, sizeof *arguments);
+    (void)kv_op_next(op, &offset, &name);
+    struct known_script known = { .source = name };
+    if ((int)op->opcode == SCRIPT_RUN_KNOWN && !scripts_find(run->interpreter, &name, &known)) {
+        answer_put_error(reply, node_no_script);
+        return;
+    }
+    const uint32_t count = op->count - 1;
+    struct kv_argument *arguments = count <= FEW_ARGUMENTS ? few : calloc(count, sizeof *arguments);
     if (arguments == NULL)
         abort();
-    for (uint32_t i = 0; i < op->count; i++) {
+    for (uint32_t i = 0; i < count; i++) {
         steps_add(&node->steps);
         (void)kv_op_next(op, &offset, &arguments[i]);
     }
     const struct script script = {
-        .source = arguments[0].bytes,
-        .source_size = arguments[0].size,
-        .arguments = arguments + 1,
+        .source = known.source.bytes,
+        .source_size = known.source.size,
+        .arguments = arguments,
         .key_count = (uint32_t)op->numbers[0],
-        .argument_count = op->count - 1,
+        .argument_count = count,
         .reads_only = (op->options & SCRIPT_READS_ONLY) != 0,
-        .budget = budget,
+        .budget = &run->budget,
+        .id = known.id,
     };
 
-    scripts_run(node->scripts.run.interpreter, &script, reply);
-    free(arguments);
+    run->budget.answer_bytes = (uint32_t)node_reply_room(node, reply);
+    scripts_run(run->interpreter, &script, reply);
+    if (arguments != few)
+        free(arguments);
 }
 
 static bool is_script(const struct kv_op *op)
 {
-    return (int)op->opcode == SCRIPT_RUN && op->count > 0 && op->numbers[0] >= 0 &&
-           op->numbers[0] < op->count;
+    return ((int)op->opcode == SCRIPT_RUN || (int)op->opcode == SCRIPT_RUN_KNOWN) &&
+           op->numbers[0] >= 0 && op->numbers[0] < op->count;
 }
 
 /* Runs one script or one plain op of a script run. An unknown op comes from a newer node. */
@@ -375,7 +386,7 @@ static enum client_verdict hold(struct node *node, struct client *client,
         return node_refuse(client, request, error, why,
                            error == REPLY_BUSY ? &node->counters.busy : &node->counters.no_space);
     node->scripts.some_are_held = node->scripts.some_are_held_again = true;
-    return CLIENT_HELD;
+    return CLIENT_QUEUED;
 }
 
 enum client_verdict node_take_script(struct node *node, struct client *client,
@@ -452,6 +463,9 @@ void node_scripts_release(struct node *node)
 {
     struct node_scripts *scripts = &node->scripts;
 
+    for (int i = 0; i < NODE_KNOWN_MAX; i++)
+        exchange_peer_release(&node->known[i].exchange);
+    buffer_release(&node->exchange.hashes);
     kv_overlay_free(scripts->overlay);
     scripts_free(scripts->interpreter);
     command_scratch_release(&scripts->scratch);

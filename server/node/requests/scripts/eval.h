@@ -16,7 +16,7 @@
  * A run that takes more than a few milliseconds is discarded in the same way, and restarted
  * alone (long_script.h).
  *
- * A script that cannot run yet stays at its connection (CLIENT_HELD). If the leader steps down,
+ * A script that cannot run yet stays at its connection (CLIENT_QUEUED). If the leader steps down,
  * the script goes to the next leader. A script's reply is kept until the state that the script
  * has seen is certain: until its writes, or those of an earlier script in the same entry, are
  * applied; or, if there are none, until a read round that was opened afterwards is confirmed. */
@@ -144,13 +144,3 @@ extern const char node_script_out_of_room[]; /* the OOM error for a run that lac
  * changes nothing in the store. node_may_log_literal() says whether they fit. */
 bool node_may_log_literal(const struct node *node, size_t size);
 void node_log_literal(struct node *node, const uint8_t *bytes, size_t size);
-
-/* -- script_cache.c --------------------------------------------------------------------------- */
-
-/* Handles SCRIPT LOAD, EXISTS and FLUSH, which concern only this node. */
-enum client_verdict node_take_scripts(struct node *node, struct client *client,
-                                      const struct request *request);
-/* Replaces the SHA-1 hashes of EVALSHA by the scripts' sources. `resolved` is valid until the
- * next call of this function. Returns NULL or a Redis error. */
-const char *node_resolve_scripts(struct node *node, const struct request *request,
-                                 struct request *resolved);

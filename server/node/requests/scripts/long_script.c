@@ -82,6 +82,7 @@ static void begin(struct node *node)
     struct node_script_run *run = &node->scripts.run;
 
     script->interpreter = node_new_interpreter(node);
+    node_copy_scripts(node, &script->request.op, script->interpreter);
     script->stack = os_stack_new(node->os, run_on_stack, node);
     if (script->stack == NULL)
         abort();
