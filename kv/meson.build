@@ -23,5 +23,5 @@ kv_lib = static_library('kv',
   'types/stream_read_group.c', 'types/stream_reply.c', 'types/stream_state.c',
   type_sources,
   'dispatch.c', 'held.c', 'multi.c', 'record.c',
-  'overlay/frozen.c', 'overlay/overlay.c', 'overlay/overlay_scan.c',
+  'overlay/frozen.c', 'overlay/overlay.c', 'overlay/overlay_replay.c', 'overlay/overlay_scan.c',
   include_directories: root_inc)

@@ -56,7 +56,8 @@ static void forget_keys(struct overlay_part *part)
         return;
     for (uint32_t i = 0; i < KV_SLOTS / 64; i++) {
         for (; part->slots[i] != 0; part->slots[i] &= part->slots[i] - 1) {
-            struct table *table = &own->slots[64 * i + (uint32_t)__builtin_ctzll(part->slots[i])].table;
+            struct table *table =
+                &own->slots[64 * i + (uint32_t)__builtin_ctzll(part->slots[i])].table;
             own->keys -= table->keys;
             do
                 memory_step(&own->memory);
@@ -80,6 +81,7 @@ void kv_overlay_begin(struct kv_overlay *overlay, const struct kv *kv, uint64_t 
     assert(!overlay->has_begun && clock_ms >= TOMBSTONE_MS);
     assert(overlay->own->items.key_hash.k0 == kv->items.key_hash.k0);
     overlay->has_begun = true;
+    overlay->replayed_expiry_ms = UINT64_MAX;
     overlay->pages_bytes = pages_held_bytes(kv->items.pages);
     for (uint32_t i = 0; i < KV_DATABASES; i++) {
         overlay->parts[i].kv = kv_database(kv, i);
@@ -200,7 +202,9 @@ uint64_t kv_overlay_work(const struct kv_overlay *overlay)
 static void clear(struct kv_overlay *overlay, const struct kv_op *op,
                   const struct kv_listener *listener)
 {
-    const struct op_context ctx = { .op = op, .listener = listener, .clock_ms = overlay->own->store->clock_ms };
+    const struct op_context ctx = { .op = op,
+                                    .listener = listener,
+                                    .clock_ms = overlay->own->store->clock_ms };
     bool is_for_all = op->numbers[0] != 0;
 
     for (uint32_t i = 0; i < KV_DATABASES; i++) {

@@ -45,3 +45,16 @@ uint64_t kv_overlay_work(const struct kv_overlay *overlay);
 void kv_overlay_cost(struct kv_overlay *overlay, struct kv_op *op, struct kv_cost *cost);
 void kv_overlay_apply(struct kv_overlay *overlay, const struct kv_op *op,
                       const struct kv_listener *listener);
+
+/* -- Entries that the store has not applied yet ------------------------------------------------ */
+
+/* An overlay can run ahead of its store by whole log entries. Begin it with the clock of the first,
+ * replay that entry's records, and call kv_overlay_next_entry() before each further entry: it has its
+ * own clock, and its own bound on work. */
+void kv_overlay_next_entry(struct kv_overlay *overlay, uint64_t clock_ms);
+/* Does to the keys what kv_apply() will do. The record's bytes are borrowed until kv_overlay_end().
+ * Returns false if the record changes something else, such as users: end the overlay then. The change
+ * feed stays that of the store. */
+bool kv_overlay_replay(struct kv_overlay *overlay, const struct kv_record *record);
+/* Whether an expiry that a replayed record has set may have passed, by the overlay's clock. */
+bool kv_overlay_has_expired(const struct kv_overlay *overlay);

@@ -1,4 +1,4 @@
-/* The internals of an overlay, for overlay.c and overlay_scan.c. */
+/* The internals of an overlay, for the files overlay*.c. */
 #pragma once
 
 #include "kv/op/key.h"
@@ -17,6 +17,8 @@ struct kv_overlay {
     struct kv_allocator allocator;
     bool has_begun;
     uint64_t pages_bytes; /* the store's page memory when the overlay began */
+    uint64_t
+        replayed_expiry_ms; /* the earliest expiry that a replayed op gives; UINT64_MAX: none */
     struct kv *own;
     struct overlay_part parts[KV_DATABASES];
 };

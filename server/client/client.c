@@ -80,7 +80,8 @@ const char *client_name(const struct client *client, char name[CLIENT_NAME_MAX])
 
     if (client->channel != NULL)
         snprintf(text, sizeof text, "a client of node %" PRIu32, client->channel->ways.node);
-    else if (os_peer_address(client->clients->os, client->source.fd, &address) == 0)
+    else if (client->is_open &&
+             os_peer_address(client->clients->os, client->source.fd, &address) == 0)
         os_address_format(&address, text, sizeof text);
     const char *own = session_facts(client->session).name;
     snprintf(name, CLIENT_NAME_MAX, *own != '\0' ? "%s (%s)" : "%s", text, own);

@@ -30,3 +30,4 @@
 #include "server/node/requests/scripts/exchange.h"
 #include "server/node/requests/scripts/long_script.h"
 #include "server/node/requests/scripts/script_cache.h"
+#include "server/node/requests/scripts/tail.h"

@@ -108,6 +108,7 @@ static uint64_t next_deadline(const struct node *node)
     sooner(&deadline, node_blocking_deadline_ns(node));
     sooner(&deadline, node_leader_queue_deadline_ns(node));
     sooner(&deadline, node_group_deadline_ns(node));
+    sooner(&deadline, node_scripts_deadline_ns(node));
     sooner(&deadline, node_admin_deadline_ns(node));
     sooner(&deadline, node_service_deadline_ns(node));
     sooner(&deadline, node_encryption_deadline_ns(node));

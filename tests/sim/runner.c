@@ -144,6 +144,8 @@ static void add_up(struct runner_sums *sums, const struct report *report)
     sum->installs += result->oracle.installs;
     sum->resets += result->oracle.resets;
     sum->changes += result->oracle.changes;
+    for (size_t i = 0; i < sizeof sum->script_entries / sizeof(uint64_t); i++)
+        sum->script_entries[i] += result->oracle.script_entries[i];
 }
 
 static bool hear(struct worker *worker, const struct runner_options *options,

@@ -34,6 +34,10 @@ static void print_runs(const struct runner_sums *sums)
            " (%" PRIu64 " answered, %" PRIu64 " refused, %" PRIu64 " unknown)\n",
            oracle->committed, oracle->elections, oracle->invoked, oracle->acked, oracle->refused,
            oracle->unknown);
+    printf("entries with scripts on top of 0, 1, 2 and 3 unapplied ones: %" PRIu64 ", %" PRIu64
+           ", %" PRIu64 ", %" PRIu64 "\n",
+           oracle->script_entries[0], oracle->script_entries[1], oracle->script_entries[2],
+           oracle->script_entries[3]);
     printf("snapshots %" PRIu64 ", logs cut %" PRIu64 ", installed %" PRIu64 " (%" PRIu64
            " in place of the log); members changed %" PRIu64 " times\n\n",
            oracle->snapshots, oracle->compactions, oracle->installs, oracle->resets,

@@ -398,7 +398,7 @@ def a_released_node_gets_sources(build):
                 digest = first.value("SCRIPT", "LOAD", f"return {leader.id}{loader.id}")
                 check(second.value("EVALSHA", digest, 0) == 10 * leader.id + loader.id, f"node {leader.id} runs it")
                 check(first.value("SCRIPT", "FLUSH") == "OK" and exists(asked, digest) == [0], "it is flushed")
-        check(not any(node.grep("peer refused") for node in cluster.nodes), "no node gets a frame that it does not know")
+        check(all(node.status()["peers_bad_frames"] == "0" for node in cluster.nodes), "no node gets a frame that it does not know")
 
 
 def a_write_with_an_id_counts_once(build):

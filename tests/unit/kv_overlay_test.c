@@ -77,6 +77,85 @@ START_TEST(a_draft_tells_what_will_be)
 }
 END_TEST
 
+#define ENTRIES_MAX 4
+
+static bool sets_unix_time(const struct kv_op *op)
+{
+    return op->opcode == KV_OP_SET_UNIX_TIME;
+}
+
+/* Replays a random write, and returns it. */
+static struct kv_op replay_any(struct twin *twin, struct kv_overlay *overlay)
+{
+    for (;;) {
+        struct kv_op op = twin_any_call(twin);
+        if (kv_op_is_write(&op) &&
+            !(kv_op_is_multi(&op) ? multi_has(&op, sets_unix_time, NULL) : sets_unix_time(&op))) {
+            uint8_t *bytes = (uint8_t *)malloc(kv_op_size(&op));
+            const struct kv_record record = { .type = KV_RECORD_OP,
+                                              .value = bytes,
+                                              .value_size = (uint32_t)kv_op_size(&op) };
+            ck_assert_ptr_nonnull(bytes);
+            kv_op_encode(&op, bytes);
+            ck_assert(kv_overlay_replay(overlay, &record));
+            free(bytes); /* only the short records lend their values */
+            return op;
+        }
+        free((void *)(uintptr_t)op.arguments);
+    }
+}
+
+/* Entries with their own clocks are replayed, transactions among them; then one more op replies. */
+START_TEST(an_overlay_runs_ahead_by_whole_entries)
+{
+    struct counting counting = { .fill = 0xa5 };
+    struct kv_allocator allocator = counting_allocator(&counting);
+    struct twin twin;
+    uint64_t clock_ms = 1;
+
+    twin_start(&twin, (uint64_t)_i);
+    struct kv *kv = kv_new(&allocator, twin_hash_key);
+    struct kv_overlay *overlay = kv_overlay_new(&allocator, twin_hash_key);
+    for (int round = 0; round < ROUNDS / (int)test_stride(); round++) {
+        struct kv_op ops[ENTRIES_MAX][CALLS_MAX];
+        uint64_t clocks_ms[ENTRIES_MAX];
+        struct heard drafted = { 0 }, heard = { 0 };
+        const struct kv_listener to_overlay = { heard_tell, &drafted },
+                                 to_store = { heard_tell, &heard };
+        const int last = 1 + (int)twin_any(&twin, ENTRIES_MAX - 1);
+
+        for (int entry = 0; entry <= last; entry++) {
+            clocks_ms[entry] = clock_ms += twin_any(&twin, 20);
+            if (entry == 0)
+                kv_overlay_begin(overlay, kv, clock_ms);
+            else
+                kv_overlay_next_entry(overlay, clock_ms);
+            for (int i = 0; i < CALLS_MAX; i++) {
+                ops[entry][i] = entry == last ? any_call(&twin) : replay_any(&twin, overlay);
+                if (entry == last)
+                    kv_overlay_apply(overlay, &ops[entry][i], &to_overlay);
+            }
+        }
+        kv_overlay_end(overlay);
+        for (int entry = 0; entry <= last; entry++) {
+            kv_begin(kv, clocks_ms[entry]);
+            for (int i = 0; i < CALLS_MAX; i++) {
+                kv_op_apply(kv, &ops[entry][i], entry == last ? &to_store : NULL);
+                free((void *)(uintptr_t)ops[entry][i].arguments);
+            }
+        }
+        if (heard.size != drafted.size || memcmp(heard.bytes, drafted.bytes, heard.size) != 0)
+            ck_abort_msg("round %d: the overlay has replied something else", round);
+        heard_release(&drafted);
+        heard_release(&heard);
+    }
+    kv_overlay_free(overlay);
+    kv_free(kv);
+    ck_assert_uint_eq(counting.blocks, 0);
+    twin_end(&twin);
+}
+END_TEST
+
 static void tell(struct kv_overlay *overlay, const char *text, const char *expected)
 {
     uint8_t bytes[CALL_TEXT_SIZE_MAX];
@@ -279,6 +358,7 @@ int main(void)
     TCase *tc = tcase_create("overlay");
     tcase_set_timeout(tc, 120);
     tcase_add_loop_test(tc, a_draft_tells_what_will_be, 0, (int)(3 / test_stride()) + 1);
+    tcase_add_loop_test(tc, an_overlay_runs_ahead_by_whole_entries, 0, 2);
     tcase_add_test(tc, all_keys_are_found_as_they_are_by_then);
     tcase_add_test(tc, databases_are_exchanged_and_cleared);
     tcase_add_test(tc, keys_that_die_meanwhile_are_not_found);

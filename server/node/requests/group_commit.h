@@ -14,7 +14,7 @@
  *
  * A client that writes alone never waits, on any node. A batch that has half of its bytes or all
  * of its records does not wait either. Membership changes, leadership transfers and scripts
- * propose the batch at once. */
+ * propose the batch at once; scripts wait for a batch in flight before they run (scripts/eval.h). */
 #pragma once
 
 #include <stdbool.h>

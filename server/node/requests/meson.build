@@ -6,5 +6,5 @@ node_requests_lib = static_library('node_requests',
   'forward/in_doubt.c', 'forward/queue.c', 'forward/receiver.c', 'forward/sender.c', 'forward/step_down.c',
   'reads/expired_keys.c', 'reads/read_index.c', 'reads/serve.c',
   'scripts/eval.c', 'scripts/exchange.c', 'scripts/long_script.c', 'scripts/redis_call.c',
-  'scripts/script_cache.c',
+  'scripts/script_cache.c', 'scripts/tail.c',
   include_directories: root_inc)

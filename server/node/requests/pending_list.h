@@ -12,7 +12,7 @@
 struct pending_request {
     uint64_t sequence; /* numbers all requests of the node in arrival order */
     uint64_t asked_ns; /* when the request arrived */
-    uint64_t after;    /* for a read: the batch with its connection's last write; 0: none */
+    uint64_t after;    /* for a read: a batch that must be applied first; 0: none */
     /* NULL: the request has moved to another list, or is the leader's own write */
     struct client *client;
     uint32_t offset; /* for a read: where its encoded op begins in the list's `bytes` */

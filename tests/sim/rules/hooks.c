@@ -65,8 +65,10 @@ int __wrap_storage_append(struct storage *storage, const struct entry *entry)
 
     if (is_watched() && code == 0) {
         struct memory *process = memory_enter(NULL);
-        if (node_process_logs_scripts(&turn.world->machines[turn.slot].machine))
-            oracle_logs_scripts(turn.world->oracle, turn.slot);
+        const struct machine *machine = &turn.world->machines[turn.slot].machine;
+        if (node_process_logs_scripts(machine))
+            oracle_logs_scripts(turn.world->oracle, turn.slot,
+                                entry->index - 1 - machine->type->applied(machine->process));
         oracle_appended(turn.world->oracle, turn.slot, entry);
         memory_enter(process);
     }

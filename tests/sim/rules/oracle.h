@@ -121,7 +121,7 @@ void oracle_expect_wild_clocks(struct oracle *oracle);
 /* S27: an entry with writes of scripts has the time at which they began. The first says that none has begun yet; the
  * second, that the node's next entry is such a one. */
 void oracle_runs_no_script(struct oracle *oracle, int node);
-void oracle_logs_scripts(struct oracle *oracle, int node);
+void oracle_logs_scripts(struct oracle *oracle, int node, uint64_t unapplied);
 /* The node keeps an entry in its log (not yet durable), one it made or received: S6. */
 void oracle_appended(struct oracle *oracle, int node, const struct entry *entry);
 /* The end of a turn : commits against the ledger (S8), state against it (S18).
@@ -285,8 +285,9 @@ struct oracle_stats {
     uint64_t elections; /* leaders that came to be */
     uint64_t snapshots; /* that came to a disk, saved or received */
     uint64_t compactions, installs;
-    uint64_t resets;  /* installs that have replaced a log */
-    uint64_t changes; /* of the members, that have committed */
+    uint64_t resets;            /* installs that have replaced a log */
+    uint64_t changes;           /* of the members, that have committed */
+    uint64_t script_entries[4]; /* by how many unapplied entries their scripts ran on top of */
     uint64_t term_max;
     uint64_t cells[RAFT_EVENT_COUNT][RAFT_ROLE_COUNT]; /* of the state table: how often taken */
 };

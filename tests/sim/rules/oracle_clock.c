@@ -91,8 +91,12 @@ void oracle_runs_no_script(struct oracle *oracle, int node)
     oracle->nodes[node].scripts_ms = clock_of(&oracle->nodes[node]);
 }
 
-void oracle_logs_scripts(struct oracle *oracle, int node)
+void oracle_logs_scripts(struct oracle *oracle, int node, uint64_t unapplied)
 {
+    if (unapplied >= sizeof oracle->stats.script_entries / sizeof(uint64_t))
+        trace_fail(oracle->options.trace, "S39",
+                   "node %d runs scripts on top of %" PRIu64 " entries", node, unapplied);
+    oracle->stats.script_entries[unapplied]++;
     oracle->nodes[node].logs_scripts = true;
 }
 

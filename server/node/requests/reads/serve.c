@@ -159,8 +159,8 @@ void node_serve_rounds(struct node *node)
     }
 }
 
-/* Moves a released read behind its connection's last write, if that write's batch comes after
- * the index `needed`. */
+/* Moves a released read behind its connection's last write, and a script behind the last entry that
+ * it has seen, if that batch comes after the index `needed`. */
 static void move_after_writes(struct node *node, struct pending_list *list, uint64_t needed)
 {
     struct node_pending *state = &node->pending;

@@ -141,12 +141,39 @@ static bool is_applied(const struct node *node)
     return node->kv != NULL && node->applied_index == node->raft.last_index;
 }
 
+static bool may_use_tail(const struct node *node)
+{
+    return !node->scripts.needs_applied_log && node_tail_is_short(node);
+}
+
+/* When scripts stop waiting for entries in flight. They join the turn's batch, so they wait no
+ * longer than it does. */
+static uint64_t gathered_ns(const struct node *node)
+{
+    uint64_t since_ns = node->scripts.some_are_held ? node->scripts.held_ns : node->now_ns;
+
+    if (node->pending.commands > 0 && node->group.began_ns < since_ns)
+        since_ns = node->group.began_ns;
+    return since_ns + GROUP_IN_FLIGHT_NS;
+}
+
+uint64_t node_scripts_deadline_ns(const struct node *node)
+{
+    const struct node_scripts *scripts = &node->scripts;
+    const bool waits = scripts->turn == SCRIPTS_WAIT || scripts->was_cut_short;
+
+    return scripts->some_are_held && waits && may_use_tail(node) ? gathered_ns(node) : 0;
+}
+
 void node_scripts_turn(struct node *node)
 {
     struct node_scripts *scripts = &node->scripts;
 
     node_long_script_turn(node);
-    scripts->turn = is_applied(node) ? SCRIPTS_MAY_RUN : SCRIPTS_WAIT;
+    scripts->needs_applied_log &= !is_applied(node);
+    scripts->turn = is_applied(node) || (node->now_ns >= gathered_ns(node) && may_use_tail(node))
+                        ? SCRIPTS_MAY_RUN
+                        : SCRIPTS_WAIT;
     scripts->some_are_held_again = false;
     scripts->reply_bytes = 0;
     scripts->notes = 0;
@@ -196,6 +223,7 @@ void node_begin_overlay(struct node *node, uint64_t clock_ms)
     }
     kv_overlay_begin(scripts->overlay, node->kv, clock_ms);
     scripts->clock_ms = clock_ms;
+    scripts->is_on_tail = false;
 }
 
 void node_begin_script_run(struct node *node, const struct client *client,
@@ -213,6 +241,23 @@ void node_begin_script_run(struct node *node, const struct client *client,
     };
 }
 
+/* Begins the overlay for the first script of a turn, unless scripts must wait. An entry may have been
+ * proposed since the turn began. */
+static void begin_first(struct node *node, uint64_t clock_ms)
+{
+    struct node_scripts *scripts = &node->scripts;
+
+    scripts->turn = SCRIPTS_WAIT;
+    if (!is_applied(node) && !may_use_tail(node))
+        return;
+    scripts->needs_applied_log = !node_begin_overlay_on_tail(node, clock_ms);
+    if (scripts->needs_applied_log)
+        return;
+    scripts->turn = SCRIPTS_RUN;
+    scripts->last_index = node->raft.last_index;
+    scripts->began_ns = os_now_ns(node->os);
+}
+
 /* Prepares to run a script. Returns false if the script must wait for a later turn. No script
  * runs in the turn in which a long script has ended: the requests that were held up go first, or
  * the next script could hold them up again. */
@@ -223,18 +268,14 @@ static bool begin(struct node *node)
 
     if (scripts->turn == SCRIPTS_WAIT || scripts->turn == SCRIPTS_DONE ||
         node_scripts_are_busy(node) || node_has_long_script(node) ||
-        node->long_script.interpreter != NULL || !is_applied(node) || clock_ms == 0 ||
-        !node_round_can_open(node) || !node_has_batch_left(node) || node_large_is_next(node) ||
-        node_awaits_room(node) ||
+        node->long_script.interpreter != NULL || clock_ms == 0 || !node_round_can_open(node) ||
+        !node_has_batch_left(node) || node_large_is_next(node) || node_awaits_room(node) ||
         node->pending.size + scripts->commands.size > SCRIPT_SHARED_BYTES_MAX)
         return false;
     node_make_interpreter(node);
-    if (scripts->turn == SCRIPTS_MAY_RUN) {
-        node_begin_overlay(node, clock_ms);
-        scripts->turn = SCRIPTS_RUN;
-        scripts->began_ns = os_now_ns(node->os);
-    }
-    return true;
+    if (scripts->turn == SCRIPTS_MAY_RUN)
+        begin_first(node, clock_ms);
+    return scripts->turn == SCRIPTS_RUN && scripts->last_index == node->raft.last_index;
 }
 
 bool node_read_by_script(struct node *node, const struct client *client,
@@ -267,7 +308,8 @@ static bool has_seen_ahead(const struct node *node)
     struct kv_stats stats;
 
     kv_stats(node->kv, &stats);
-    return stats.next_expiry_ms != 0 && stats.next_expiry_ms <= node->scripts.clock_ms;
+    return (stats.next_expiry_ms != 0 && stats.next_expiry_ms <= node->scripts.clock_ms) ||
+           kv_overlay_has_expired(node->scripts.overlay);
 }
 
 /* Another node's client must get its reply even if this leader is lost, so the reply is logged
@@ -305,6 +347,9 @@ static bool make_clock_record(struct node *node, struct kv_record *record)
 
 const char node_script_cannot_expire[] =
     "a key has expired, but the disks have no room to log that";
+
+const char node_script_needs_applied_log[] =
+    "ERR the script runs again"; /* never sent to a client */
 
 bool node_make_script_record(struct node *node, const struct client *client,
                              const struct buffer *reply, struct kv_record *record)
@@ -361,6 +406,7 @@ void node_keep_script_reply(struct node *node, const struct pending_request *pen
 
     kept.is_write = scripts->run.count > 0;
     if (!kept.is_write && scripts->requests.count == 0) {
+        kept.after = node_unapplied_batch(&node->pending, node->pending.batch_last - 1);
         push(node, &node_collecting_round(&node->pending)->requests, &kept, request, reply);
         return;
     }
@@ -385,6 +431,8 @@ static enum client_verdict hold(struct node *node, struct client *client,
     if (why != NULL && (node->commits.are_stalled || error == REPLY_NO_SPACE))
         return node_refuse(client, request, error, why,
                            error == REPLY_BUSY ? &node->counters.busy : &node->counters.no_space);
+    if (!node->scripts.some_are_held)
+        node->scripts.held_ns = node->now_ns;
     node->scripts.some_are_held = node->scripts.some_are_held_again = true;
     return CLIENT_QUEUED;
 }
@@ -405,10 +453,12 @@ enum client_verdict node_take_script(struct node *node, struct client *client,
     scripts->run.identity = *identity;
     node_run_script(node, &request->op, &reply);
     const char *limit = scripts->run.budget.reached;
-    if (limit == script_too_slow) {
+    if (limit == script_too_slow || limit == node_script_needs_applied_log) {
         scripts->turn = SCRIPTS_DONE;
+        scripts->needs_applied_log = true;
         buffer_release(&reply);
-        return node_take_long_script(node, client, request);
+        return limit == script_too_slow ? node_take_long_script(node, client, request)
+                                        : hold(node, client, request);
     }
     if (limit != NULL) {
         scripts->run.count = 0;
@@ -451,6 +501,7 @@ void node_end_scripts(struct node *node)
         buffer_let_go(&scripts->run.writes);
     }
 
+    scripts->was_cut_short = scripts->turn == SCRIPTS_DONE;
     if (scripts->turn == SCRIPTS_WAIT)
         return;
     if (scripts->turn != SCRIPTS_MAY_RUN)
@@ -471,6 +522,7 @@ void node_scripts_release(struct node *node)
     command_scratch_release(&scripts->scratch);
     command_scratch_release(&scripts->whole);
     buffer_release(&scripts->run.writes);
+    buffer_release(&scripts->tail);
     buffer_release(&scripts->commands);
     pending_list_release(&scripts->requests);
 }

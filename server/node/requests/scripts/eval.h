@@ -3,12 +3,15 @@
  * scripts.
  *
  * A script must see all earlier writes, and nothing may come between its reads and its writes.
- * So while scripts are held, nothing new is proposed until the whole log is applied. Then all
- * held scripts run in one turn, one after the other, on a copy-on-write overlay of the store
- * (kv/overlay/overlay.h), where each sees the writes of the earlier ones. Their writes come
- * first in the entry at the end of the turn, and the turn's other records follow. The entry has
- * the same log clock as the scripts. So the logged ops find the same state as they found in the
- * overlay.
+ * So the scripts of a turn run one after the other on a copy-on-write overlay of the store
+ * (kv/overlay/overlay.h). It has the entries that are not applied yet (tail.h), and the writes of
+ * the turn's earlier scripts. The scripts' writes come first in the entry at the end of the turn,
+ * and the turn's other records follow. The entry has the same log clock as the scripts. So the
+ * logged ops find the same state as they found in the overlay.
+ *
+ * While an entry is in flight, scripts wait for it as long as other writes do (group_commit.h).
+ * On fast disks it is applied by then, and nothing has to be replayed. While scripts wait for the
+ * log, nothing new is proposed.
  *
  * A run that reaches a limit replies with an error that names the limit, and none of its writes
  * takes effect. But the overlay already has those writes, so further runs wait for a later turn.
@@ -19,7 +22,8 @@
  * A script that cannot run yet stays at its connection (CLIENT_QUEUED). If the leader steps down,
  * the script goes to the next leader. A script's reply is kept until the state that the script
  * has seen is certain: until its writes, or those of an earlier script in the same entry, are
- * applied; or, if there are none, until a read round that was opened afterwards is confirmed. */
+ * applied; or, if there are none, until the entries that it has seen are applied, and a read round
+ * that was opened afterwards is confirmed. */
 #pragma once
 
 #include "kv/overlay/overlay.h"
@@ -62,7 +66,7 @@ struct node_script_run {
 
 /* The state of scripts in a turn. */
 enum node_script_turn {
-    SCRIPTS_WAIT,    /* the log was not fully applied when the turn began to read clients */
+    SCRIPTS_WAIT,    /* scripts wait for entries to be applied */
     SCRIPTS_MAY_RUN, /* no script has run in this turn yet */
     SCRIPTS_RUN,     /* some scripts have run, on an overlay of the store */
     SCRIPTS_DONE,    /* some have run, and further scripts must wait for a later turn */
@@ -79,6 +83,12 @@ struct node_scripts {
     enum node_script_turn turn;
     bool some_are_held;          /* scripts are held until a turn in which they can run */
     bool some_are_held_again;    /* a script was held during this turn */
+    uint64_t held_ns;            /* since when some are held */
+    bool was_cut_short;          /* the last turn has ended with SCRIPTS_DONE */
+    bool needs_applied_log;      /* no script runs on top of a tail until the log is applied */
+    bool is_on_tail;             /* the overlay has entries that are not applied yet */
+    struct buffer tail;          /* their records */
+    uint64_t last_index;         /* the end of the log when the overlay was begun */
     uint64_t clock_ms, began_ns; /* the overlay's log clock, and when the overlay was begun */
 
     /* The scripts' part of this turn's entry, which comes first: their records and pending
@@ -99,6 +109,8 @@ enum client_verdict node_take_script(struct node *node, struct client *client,
 void node_make_interpreter(struct node *node);
 /* Whether the next turn must not block, because the interpreter still has to clean up. */
 bool node_scripts_are_busy(const struct node *node);
+/* When held scripts may run, unless an entry is applied sooner; 0: not before some other event. */
+uint64_t node_scripts_deadline_ns(const struct node *node);
 /* Runs a read-only script on a follower, against the store as it is, and appends the reply to
  * `reply`. Returns false, and appends nothing, if the script writes or reaches a limit. */
 bool node_read_by_script(struct node *node, const struct client *client,
@@ -119,6 +131,8 @@ void node_run_script(struct node *node, const struct kv_op *op, struct buffer *r
 bool node_make_script_record(struct node *node, const struct client *client,
                              const struct buffer *reply, struct kv_record *record);
 extern const char node_script_cannot_expire[];
+/* The limit that ends a run on top of unapplied writes, so that it runs again once the log is applied. */
+extern const char node_script_needs_applied_log[];
 /* Adds the run's record to the turn's batch, and keeps the reply until the state that the run
  * has seen is certain. */
 void node_keep_script_reply(struct node *node, const struct pending_request *pending,

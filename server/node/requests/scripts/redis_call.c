@@ -166,7 +166,8 @@ static void refuse_op(struct node *node, const struct kv_op *op, const char *err
 }
 
 /* Whether the run may make this write. If space is lacking and the write is a script's first,
- * only this op fails; otherwise the whole run ends. So a transaction is never done in part.
+ * only this op fails; otherwise the whole run ends. So a transaction is never done in part. But
+ * the space may lack only by the estimates for earlier writes: then the run waits for those.
  * `sum` is the cost of all the run's writes, this one included. */
 static bool may_write(struct node *node, const struct kv_op *op, const struct kv_cost *cost,
                       const struct kv_cost *sum, struct buffer *reply)
@@ -177,7 +178,9 @@ static bool may_write(struct node *node, const struct kv_op *op, const struct kv
 
     if (limit == NULL && !is_full_for(node, kv_op_size(op), cost->memory_bytes, sum))
         return true;
-    if (limit == NULL && run->count == 0 && run->runs_script)
+    if (limit == NULL && (node->scripts.is_on_tail || node->scripts.commands.size > 0))
+        run->budget.reached = node_script_needs_applied_log;
+    else if (limit == NULL && run->count == 0 && run->runs_script)
         refuse_op(node, op, full, reply);
     else
         run->budget.reached = limit == NULL ? full : limit;
@@ -304,6 +307,17 @@ static void check_work(struct node *node)
         run->budget.reached = command_too_much_work;
 }
 
+static bool reads_feed(const struct kv_op *op)
+{
+    struct kv_argument argument;
+    size_t offset = 0;
+
+    while (kv_op_has_flag(op, OP_READS_FEED) && kv_op_next(op, &offset, &argument))
+        if (kv_is_changes(&argument))
+            return true;
+    return false;
+}
+
 void node_script_execute(struct node *node, const struct kv_op *given, struct buffer *reply)
 {
     struct kv_op copy = *given, *op = &copy; /* the overlay notes the hash of its key */
@@ -313,6 +327,8 @@ void node_script_execute(struct node *node, const struct kv_op *given, struct bu
     const struct kv_listener listener = { collect, &collector };
     struct kv_cost cost, sum = run->cost;
 
+    if (run->budget.reached == NULL && node->scripts.is_on_tail && reads_feed(op))
+        run->budget.reached = node_script_needs_applied_log;
     if (run->budget.reached != NULL)
         return;
     if (kv_op_is_write(op) && run->reads_only) {
