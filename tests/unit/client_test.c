@@ -65,10 +65,12 @@ struct world {
     struct shared *shared; /* not NULL: where the values of answers stand, and need not be copied */
     int next_turn_left;    /* so many requests are put off first */
     int fulls_left;        /* and so many, with all that would follow in the turn */
-    bool holds_writes;     /* that want no answer, while others are pending */
-    size_t turns_share;    /* not 0: it takes so many a turn, and holds the others */
-    size_t taken;          /* in this turn */
-    uint64_t hold_ns;      /* it takes so long to find that a write is held */
+    bool queues;           /* all requests but the next `admitted` */
+    uint32_t admitted;
+    bool holds_writes;  /* that want no answer, while others are pending */
+    size_t turns_share; /* not 0: it takes so many a turn, and holds the others */
+    size_t taken;       /* in this turn */
+    uint64_t hold_ns;   /* it takes so long to find that a write is held */
     size_t requests, put_off, put_behind, held, breaths;
     char last_note[256];
     uint64_t memory_most;
@@ -203,6 +205,11 @@ static enum client_verdict on_request(void *context, struct client *client,
             ;
         return CLIENT_HELD;
     }
+    if (world->queues && world->admitted == 0) {
+        world->held++;
+        return CLIENT_QUEUED;
+    }
+    world->admitted -= world->queues;
     if (world->turns_share > 0 && world->taken++ >= world->turns_share)
         return CLIENT_HELD;
     if (world->manner != AT_ONCE && !is_about_server && !is_alone) {
@@ -3098,6 +3105,32 @@ START_TEST(a_held_request_comes_again_when_another_is_done)
 }
 END_TEST
 
+START_TEST(a_turn_parses_only_the_front_of_the_queue)
+{
+    struct peer peers[5];
+
+    world_init(&world, &usual);
+    world.queues = true;
+    for (int i = 0; i < 5; i++) {
+        peer_open(&world, &peers[i]);
+        peer_say(&peers[i], "get a\r\n", 7);
+        settle(&world, &peers[i]);
+    }
+    ck_assert(!clients_busy(world.clients)); /* they wait, and do not spin */
+    ck_assert_uint_gt(clients_deadline_ns(world.clients), 0);
+    for (int i = 0; i < 5; i++) {
+        world.held = 0;
+        world.admitted = 1;
+        clients_offer_held(world.clients);
+        turn(&world);
+        ck_assert_uint_eq(world.held, i < 4);
+        await_size(&world, &peers[i],
+                   strlen("VALUE 1\r\na\r\n")); /* in the order of their arrival */
+        peer_close(&peers[i]);
+    }
+}
+END_TEST
+
 START_TEST(a_large_held_request_leaves_most_of_the_time_to_others)
 {
     world_init(&world, &usual);
@@ -3605,6 +3638,7 @@ int main(void)
     tcase_add_test(tcase, passwords_that_cannot_be_read_again_stay_valid_and_are_logged_once);
     tcase_add_test(tcase, an_empty_line_says_nothing_of_the_protocol);
     tcase_add_test(tcase, a_held_request_comes_again_when_another_is_done);
+    tcase_add_test(tcase, a_turn_parses_only_the_front_of_the_queue);
     tcase_add_test(tcase, a_large_held_request_leaves_most_of_the_time_to_others);
     tcase_add_test(tcase, many_words_and_long_answers_take_breaths);
     tcase_add_test(tcase, who_is_held_comes_before_those_who_were_served);
