@@ -79,7 +79,7 @@ static const struct metric {
       "Size of the file system that holds the data." },
     { "disk_nearly_full", "raftkv_disk_nearly_full",
       "1 while another log file and the next snapshot would not fit on the disk." },
-    { "disk_full", "raftkv_disk_full", "1 while the disk has no room for the largest write." },
+    { "disk_full", "raftkv_disk_full", "1 while the disk has no space for the largest write." },
     { "disk_slow", "raftkv_disk_slow", "1 while flushes take longer than ElectionMinMs." },
     { "clients", "raftkv_clients", "Client connections." },
     { "clients_accepted", "raftkv_clients_accepted_total", "Client connections accepted." },
@@ -91,7 +91,7 @@ static const struct metric {
     { "elements_returned", "raftkv_elements_returned_total", "Held elements that were put back." },
     { "certificate_days", "raftkv_certificate_days", "Until the certificate for clients ends." },
     { "requests", "raftkv_requests_total", "Requests received." },
-    { "requests_waiting", "raftkv_requests_waiting", "Requests without an answer." },
+    { "requests_waiting", "raftkv_requests_waiting", "Requests without a reply." },
     { "requests_malformed", "raftkv_requests_malformed_total", "Malformed requests." },
     { "wrong_passwords", "raftkv_wrong_passwords_total", "Wrong passwords of clients." },
     { "password_reads_failed", "raftkv_password_reads_failed_total",
@@ -271,8 +271,8 @@ static void put_peers(struct page *page, struct node *node)
     } families[] = {
         { "raftkv_peer_info", "Where the other node is.", put_peer_info },
         { "raftkv_peer_up", "1 if the other node is connected.", put_peer_up },
-        { "raftkv_peer_lag_entries", "Log entries that the follower lacks, told by the leader.",
-          put_peer_lag },
+        { "raftkv_peer_lag_entries",
+          "Log entries that the follower lacks, as the leader reports them.", put_peer_lag },
         { "raftkv_peer_round_trip_seconds", "To the other node and back, without any disk.",
           put_peer_trip },
     };
