@@ -63,7 +63,7 @@ static bool fields_are_valid(const struct kv_op *op)
 }
 
 /* The length that a string needs to hold all fields that the op writes. */
-static uint64_t fields_end(const struct kv_op *op)
+static uint64_t fields_end(const struct kv *kv, const struct kv_op *op)
 {
     struct kv_field field;
     uint64_t end = 0;
@@ -73,6 +73,7 @@ static uint64_t fields_end(const struct kv_op *op)
     while (next_field(op, &at, &field)) {
         uint64_t own = (field.offset + field.bits + 7) / 8;
         end = field.action != KV_FIELD_GET && own > end ? own : end;
+        kv_step(kv, 0);
     }
     return end;
 }
@@ -137,18 +138,20 @@ OP_DEFINE(BITFIELD_RO, LEVEL(3), ACL(OP_READS), .name = "bitfield_ro", .types = 
           .arguments = { .keys = 1, .optional = OP_MANY }, .is_valid = fields_are_valid,
           .read = bitfield_ro, .cost = cost_numbers, .work = { .each = 4096 });
 
-static bool fields_change(const struct kv_op *op, const struct kv_item *item)
+static bool fields_change(const struct kv *kv, const struct kv_op *op, const struct kv_item *item)
 {
     struct kv_field field;
     wide number;
     size_t at;
 
     start(op, &at);
-    while (next_field(op, &at, &field))
+    while (next_field(op, &at, &field)) {
         if (field.action != KV_FIELD_GET &&
             change(&field, load(&field, item->value, item->value_size), &number))
             return true;
-    return fields_end(op) > item->value_size;
+        kv_step(kv, 0);
+    }
+    return fields_end(kv, op) > item->value_size;
 }
 
 /* The string that BITFIELD writes to: a copy, or the stored one if it is changed in place. */
@@ -221,12 +224,12 @@ static void bitfield(struct kv *kv, const struct op_context *ctx)
     size_t at;
 
     (void)op_find_first(kv, ctx, &target.old);
-    const uint64_t old_size = target.old.item.value_size, end = fields_end(ctx->op);
+    const uint64_t old_size = target.old.item.value_size, end = fields_end(kv, ctx->op);
     const uint64_t size = end > old_size ? end : old_size;
     if (!op_may_stretch(kv, ctx, old_size, size))
         return;
     target.size = (uint32_t)size;
-    if (fields_change(ctx->op, &target.old.item))
+    if (fields_change(kv, ctx->op, &target.old.item))
         begin_change(ctx, &target);
     op_reply_array(ctx, ctx->op->count - 1);
     start(ctx->op, &at);
@@ -252,7 +255,7 @@ static void bitfield(struct kv *kv, const struct op_context *ctx)
 
 static void bitfield_cost(const struct estimate *estimate)
 {
-    cost_extends(estimate, fields_end(estimate->op));
+    cost_extends(estimate, fields_end(estimate->kv, estimate->op));
     estimate->cost->reply_bytes += (uint64_t)estimate->op->count * OP_REPLY_BYTES;
 }
 

@@ -86,6 +86,7 @@ static const struct said rows[] = {
     ROW(DEL, "{30000 none%"),
     ROW(BITOP, "d {100 b", { BITOP_XOR }),
     ROW(BITFIELD, "d2 {10000 ^%", .options = KV_IN_PARTS),
+    ROW(BITFIELD, "b {30000 ?%"), /* it changes nothing */
     ROW(HSET, "h {30000 n% v"),
     ROW(HDEL, "h {30000 m%"),
     ROW(SADD, "s {30000 n%"),
