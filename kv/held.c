@@ -210,9 +210,14 @@ void held_apply_pop(struct kv *kv, const struct kv_record *record,
 
 /* -- Releasing --------------------------------------------------------------------------------- */
 
-static uint32_t count_elements(const struct kv_op *put_back)
+/* Reads the op in a held pop's value, or in its first part, and returns how many elements that puts
+ * back. 0: there is no such op, since an image had other bytes. */
+static uint32_t read_put_back(const uint8_t *bytes, size_t size, struct kv_op *op)
 {
-    return (put_back->count - 1) / kv_op_def(put_back->opcode)->arguments.repeat;
+    if (size < CLOCK_SIZE || !op_parse(bytes + CLOCK_SIZE, size - CLOCK_SIZE, op) ||
+        (op->opcode != KV_OP_LPUSH && op->opcode != KV_OP_ZADD) || op->count == 0)
+        return 0;
+    return (op->count - 1) / kv_op_def(op->opcode)->arguments.repeat;
 }
 
 static void note_error(void *context, const struct kv_reply *reply)
@@ -225,15 +230,18 @@ static void return_elements(struct kv *held, const struct kv_op *release, size_t
 {
     const struct kv_observer *observer = held->store->observer;
     uint8_t *bytes = op_scratch(held, size);
-    bool is_lost = false;
+    const struct kv_breath breath = kv_breath_of(held);
+    bool is_lost = true;
     struct kv_op put_back;
 
     remove_parts(held, release, bytes);
-    kv_op_read(bytes + CLOCK_SIZE, size - CLOCK_SIZE, &put_back);
-    kv_op_apply(held, &put_back,
-                &(struct kv_listener){ .on_reply = note_error, .context = &is_lost });
+    const uint32_t elements = read_put_back(bytes, size, &put_back);
+    /* A pop may take more than any op in the log can carry, which the check would refuse. */
+    if (elements > 0 && (size > KV_OP_SIZE_MAX || kv_op_check(&put_back, &breath)))
+        kv_op_apply(held, &put_back,
+                    &(struct kv_listener){ .on_reply = note_error, .context = &is_lost });
     if (observer != NULL && observer->on_return != NULL)
-        observer->on_return(observer->context, count_elements(&put_back), is_lost);
+        observer->on_return(observer->context, elements, is_lost);
     op_scratch_release(held, bytes, size);
 }
 
@@ -271,24 +279,26 @@ OP_DEFINE(RELEASE, LEVEL(5), ACL(OP_WITHOUT_KEYS), .flags = OP_RELEASES | OP_NOT
 struct visitor {
     void (*visit)(void *context, const struct kv_held *held);
     void *context;
+    uint32_t database;
 };
 
+/* Only a part that a release would find is reported; an image may have had others. */
 static void on_part(void *context, const uint8_t *key, size_t key_size,
                     const struct kv_value *value)
 {
     const struct visitor *visitor = (const struct visitor *)context;
-    const uint8_t *identity = key + KV_HELD_TAG_SIZE;
+    uint8_t tag[KV_HELD_TAG_SIZE];
     struct kv_op put_back;
 
-    assert(key_size == NAME_SIZE);
-    if (bytes_load(identity + 16, 4) != 0)
+    kv_held_tag(visitor->database, tag);
+    if (key_size != NAME_SIZE || memcmp(key, tag, sizeof tag) != 0 ||
+        bytes_load(key + NAME_SIZE - 4, 4) != 0 || value->size < CLOCK_SIZE)
         return;
-    kv_op_read(value->bytes + CLOCK_SIZE, value->size - CLOCK_SIZE, &put_back);
     const struct kv_held held = {
-        .client = bytes_load(identity, 8),
-        .sequence = bytes_load(identity + 8, 8),
-        .database = put_back.database,
-        .elements = count_elements(&put_back),
+        .client = bytes_load(key + KV_HELD_TAG_SIZE, 8),
+        .sequence = bytes_load(key + KV_HELD_TAG_SIZE + 8, 8),
+        .database = visitor->database,
+        .elements = read_put_back(value->bytes, value->size, &put_back),
         .clock_ms = bytes_load(value->bytes, CLOCK_SIZE),
         .version = value->version,
     };
@@ -304,10 +314,10 @@ void kv_each_held(const struct kv *kv, void (*visit)(void *context, const struct
                   void *context)
 {
     const struct kv *held = kv_database(kv, KV_HELD);
-    struct visitor visitor = { visit, context };
 
     for (uint32_t database = 0; database < KV_DATABASES && held->keys > 0; database++) {
         const uint32_t slot = kv_held_slot(database);
+        struct visitor visitor = { visit, context, database };
         for (uint64_t cursor = 0; (cursor = kv_scan(held, slot, cursor, on_part, &visitor)) != 0;)
             kv_step(held, 0);
     }

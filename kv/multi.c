@@ -85,13 +85,6 @@ static size_t skip_watched(const struct kv_op *op, const struct kv_breath *breat
     return offset;
 }
 
-static struct kv_breath breath_of(const struct kv *kv)
-{
-    const struct kv_allocator *allocator = &kv->items.pages->memory.allocator;
-
-    return (struct kv_breath){ allocator->breathe, allocator->context };
-}
-
 static bool next_inner(const struct kv_op *op, size_t *offset, struct kv_op *inner)
 {
     struct kv_argument argument;
@@ -181,7 +174,7 @@ static uint64_t excess_of(const struct kv *kv, const struct kv_op *op)
 {
     if (kv_op_size(op) < KV_OP_HUGE_SIZE)
         return 0;
-    const struct kv_breath breath = breath_of(kv);
+    const struct kv_breath breath = kv_breath_of(kv);
     return kv_work_excess(multi_fixed_work(op, &breath));
 }
 
@@ -227,7 +220,7 @@ static void exec_cost(const struct estimate *estimate)
     struct kv_cost *cost = estimate->cost, one;
     struct kv_op inner;
     uint32_t count = 0;
-    const struct kv_breath breath = breath_of(estimate->kv);
+    const struct kv_breath breath = kv_breath_of(estimate->kv);
     size_t offset = skip_watched(estimate->op, &breath);
 
     while (!cost_is_too_long(estimate, 0) && next_inner(estimate->op, &offset, &inner)) {

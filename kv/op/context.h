@@ -77,3 +77,11 @@ static inline uint64_t op_mix(uint64_t x)
     x = (x ^ x >> 27) * UINT64_C(0x94d049bb133111eb);
     return x ^ x >> 31;
 }
+
+/* The store's breath, for walks over an op that count no steps. */
+static inline struct kv_breath kv_breath_of(const struct kv *kv)
+{
+    const struct kv_allocator *allocator = &kv->items.pages->memory.allocator;
+
+    return (struct kv_breath){ allocator->breathe, allocator->context };
+}

@@ -230,6 +230,82 @@ START_TEST(a_pop_of_several_parts_is_counted_saved_and_returned)
 }
 END_TEST
 
+START_TEST(more_elements_return_than_a_script_can_name)
+{
+    for (uint32_t i = 0; i <= KV_OP_ARGUMENTS_MAX / 4; i++)
+        (void)run("LPUSH q a b c d", 0);
+    struct kv_op pop = { KV_OP_LMPOP, KV_HOLD | KV_WITH_COUNT, .numbers = { 0, INT64_MAX } };
+    kv_op_add(&pop, (const uint8_t *)"q", 1);
+    (void)apply(&pop, false);
+    release(0, RELEASE_RETURN);
+    ck_assert_uint_eq(returned, KV_OP_ARGUMENTS_MAX + 4);
+}
+END_TEST
+
+/* An image with right checksums can still have any bytes in a held pop. */
+#define DAMAGED_SIZE_MAX 128
+struct damaged {
+    uint8_t bytes[DAMAGED_SIZE_MAX]; /* the key, then the value */
+    uint32_t key_size, size;
+};
+
+static void copy_part(void *context, const uint8_t *key, size_t key_size,
+                      const struct kv_value *value)
+{
+    struct damaged *part = context;
+
+    part->key_size = (uint32_t)key_size;
+    part->size = part->key_size + (uint32_t)value->size;
+    ck_assert_uint_le(part->size, DAMAGED_SIZE_MAX);
+    memcpy(part->bytes, key, key_size);
+    memcpy(part->bytes + key_size, value->bytes, value->size);
+}
+
+static void note_held(void *context, const struct kv_held *held)
+{
+    *(struct kv_op *)context = kv_release_of(held, RELEASE_RETURN);
+}
+
+/* Stores the part, and returns what is found as a leader returns an orphan. */
+static void return_damaged(const struct damaged *part)
+{
+    struct kv_op set = { .opcode = KV_OP_MSET, .value_max = DAMAGED_SIZE_MAX, .database = KV_HELD };
+    struct kv_op back = { 0 }, again = { 0 };
+
+    kv_op_add(&set, part->bytes, part->key_size);
+    kv_op_add(&set, part->bytes + part->key_size, part->size - part->key_size);
+    kv_op_apply(kv, &set, NULL);
+    kv_each_held(kv, note_held, &back);
+    if (back.opcode != 0)
+        ck_assert_str_eq(apply(&back, true), "OK");
+    kv_each_held(kv, note_held, &again);
+    ck_assert_msg(again.opcode == 0, "it is found once");
+    (void)run("FLUSHDB ; 1", 0);
+}
+
+START_TEST(a_damaged_held_pop_is_released_or_ignored)
+{
+    struct damaged whole = { .size = 0 };
+
+    (void)run(_i == 0 ? "LPUSH q a" : "ZADD q " ONE " a", 0);
+    (void)run(_i == 0 ? "LMPOP q" : "ZMPOP q", KV_HOLD);
+    (void)kv_scan(kv_database(kv, KV_HELD), kv_held_slot(0), 0, copy_part, &whole);
+    ck_assert_uint_gt(whole.size, 0);
+    release(0, 0);
+    for (uint32_t at = 0; at < whole.size; at++) {
+        struct damaged part = whole;
+        part.size = at;
+        part.key_size = at < whole.key_size ? at : whole.key_size;
+        return_damaged(&part);
+        for (uint32_t bit = 0; bit < 8; bit++) {
+            part = whole;
+            part.bytes[at] ^= (uint8_t)(1u << bit);
+            return_damaged(&part);
+        }
+    }
+}
+END_TEST
+
 int main(void)
 {
     TCase *tc = tcase_create("held");
@@ -239,6 +315,8 @@ int main(void)
     tcase_add_test(tc, members_return_with_their_scores_unless_they_have_new_ones);
     tcase_add_test(tc, each_database_has_a_slot_of_its_own);
     tcase_add_test(tc, a_pop_of_several_parts_is_counted_saved_and_returned);
+    tcase_add_test(tc, more_elements_return_than_a_script_can_name);
+    tcase_add_loop_test(tc, a_damaged_held_pop_is_released_or_ignored, 0, 2);
 
     Suite *suite = suite_create("kv_held");
     suite_add_tcase(suite, tc);
