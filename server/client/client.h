@@ -75,8 +75,9 @@ struct client_receipt {
 /* What has become of such a reply (redis/receipts.h). */
 enum receipt_outcome {
     RECEIPT_LOST,     /* the connection has ended, and the client may not have the reply */
-    RECEIPT_RECEIVED, /* the client has it, and keeps the connection */
-    RECEIPT_CLOSED,   /* the client has read it, and then closed the connection */
+    RECEIPT_RECEIVED, /* the client has it, and has sent more */
+    RECEIPT_QUIET,    /* the client has it, and has kept the connection for some time */
+    RECEIPT_CLOSED,   /* the client has it, and has closed the connection in order */
 };
 
 struct clients_owner {

@@ -156,6 +156,8 @@ static void note_leader(struct node *node)
 {
     const struct raft *raft = &node->raft;
 
+    if (node->counters.leader_changes > 0) /* the first leader replaces none */
+        node_held_on_failover(node);
     node->counters.leader_changes++;
     peers_recheck_links(node->peers);
     if (raft->leader == RAFT_NODE_NONE) {

@@ -23,6 +23,12 @@ def until_held(node, count):
     eventually(f"{count} elements are held", lambda: (node.status() or {}).get("elements_held") == str(count))
 
 
+def until_returned(node):
+    until_held(node, 0)
+    with Resp(node.client_port) as boss:
+        check(boss.value("LRANGE", "jobs", 0, -1) == [b"a"], "the job has returned")
+
+
 def pop_unread(node, *command):
     """A connection whose system has acknowledged the reply, which nobody has read."""
     client = Resp(node.client_port)
@@ -69,6 +75,50 @@ def a_close_after_a_failover_confirms_nothing(build):
             check(boss.value("BLPOP", "jobs", 4) == [b"jobs", b"a"], "the job returns")
 
 
+def a_close_after_a_silent_failover_confirms_nothing(build):
+    """No link breaks: the leader only stands still."""
+    with Cluster(build, 3, {"Pops": "at-least-once"}) as cluster:
+        leader = start(cluster)
+        node = cluster.followers()[0]
+        with Resp(node.client_port) as boss, Resp(node.client_port) as worker:
+            boss.ask("RPUSH", "jobs", "a")
+            worker.ask("BLPOP", "jobs", 0)
+            leader.pause()
+            eventually("its node has noticed", lambda: node.status()["leader"] != str(leader.id))
+        leader.resume()
+        until_returned(cluster.leader())
+
+
+def a_close_at_a_stopping_node_confirms_nothing(build):
+    """As Celery does when the node has ended its other connection before it could note the job."""
+    with Cluster(build, 3, HOLDING) as cluster:
+        leader = start(cluster)
+        node = cluster.followers()[0]
+        with Resp(node.client_port) as worker:
+            worker.ask("RPUSH", "jobs", "a")
+            worker.ask("BLPOP", "jobs", 0)
+            node.signal(signal.SIGTERM)
+            check(worker.socket.recv(1) == b"", "the node ends the connection")
+        until_returned(leader)
+
+
+def silence_without_a_leader_confirms_nothing(build):
+    """Celery waits for a leader to note its job, and drops the job if none comes."""
+    with Cluster(build, 3, HOLDING) as cluster:
+        start(cluster)
+        node = cluster.followers()[0]
+        others = [other for other in cluster.nodes if other is not node]
+        with Resp(node.client_port) as worker:
+            worker.ask("RPUSH", "jobs", "a")
+            worker.ask("BLPOP", "jobs", 0)
+            for other in others:
+                other.pause()
+            check(worker.socket.recv(1) == b"", "the node ends the connection, after more than 3 s")
+        for other in others:
+            other.resume()
+        until_returned(cluster.leader())
+
+
 def the_setting_changes_while_elements_are_held(build):
     with Cluster(build, 1, HOLDING) as cluster:
         node = start(cluster)
@@ -102,4 +152,6 @@ def a_backup_of_a_full_store_has_held_elements(build):
 
 
 run(only_a_client_that_has_read_confirms, a_close_after_a_failover_confirms_nothing,
-    the_setting_changes_while_elements_are_held, a_backup_of_a_full_store_has_held_elements)
+    a_close_after_a_silent_failover_confirms_nothing, a_close_at_a_stopping_node_confirms_nothing,
+    silence_without_a_leader_confirms_nothing, the_setting_changes_while_elements_are_held,
+    a_backup_of_a_full_store_has_held_elements)

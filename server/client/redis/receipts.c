@@ -94,7 +94,7 @@ void receipts_turn(struct clients *clients)
     while (!list_is_empty(quiet) && receipts_deadline_ns(clients) <= clients->now_ns) {
         struct receipt *receipt = CONTAINER_OF(quiet->next, struct receipt, in_quiet);
         if (receipt->end <= acknowledged_bytes(receipt->client)) {
-            report(receipt, RECEIPT_RECEIVED);
+            report(receipt, RECEIPT_QUIET);
             continue;
         }
         receipt->due_ns = clients->now_ns + RECEIPT_QUIET_NS;

@@ -6,7 +6,7 @@
  * of it, and then
  *
  *   - the client sends more on that connection, as a worker does that asks for its next job; or
- *   - the client closes the connection in order. With unread bytes, its system would reset it; or
+ *   - the client closes the connection in order. A plain close() with unread bytes would reset it; or
  *   - RECEIPT_QUIET_NS have passed, as when a worker is busy with a long job.
  *
  * If the connection ends before any of these, the reply counts as lost. */

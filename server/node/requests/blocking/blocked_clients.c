@@ -486,7 +486,7 @@ void node_blocking_lost(struct node *node, uint32_t peer)
 {
     if (node->blocking.leader != peer || node->blocking.state == BLOCKING_CLOSED)
         return;
-    node->blocking.failover_ns = node->now_ns + HELD_FAILOVER_MS * NODE_NS_PER_MS;
+    node_held_on_failover(node);
     unregister_all(node);
 }
 

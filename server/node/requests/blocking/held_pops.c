@@ -26,15 +26,29 @@ uint64_t node_count_held(const struct node *node)
     return elements;
 }
 
+void node_held_on_failover(struct node *node)
+{
+    node->blocking.failover_ns = node->now_ns + HELD_FAILOVER_MS * NODE_NS_PER_MS;
+}
+
+/* Whether the client can be trusted to work on its elements. Celery first notes a job by a request on
+ * another connection. It is quiet while that waits for a leader. If that fails, it drops the job, and
+ * closes all connections. */
+static bool is_delivered(const struct node *node, enum receipt_outcome outcome)
+{
+    const bool serves = node->phase == NODE_RUNNING && node->raft.leader != RAFT_NODE_NONE;
+
+    return outcome == RECEIPT_RECEIVED || (outcome == RECEIPT_QUIET && serves) ||
+           (outcome == RECEIPT_CLOSED && serves && node->now_ns >= node->blocking.failover_ns);
+}
+
 void node_on_receipt(void *context, struct client_receipt receipt, enum receipt_outcome outcome)
 {
     struct node *node = context;
     const struct kv_held held = { .client = node->blocking.origin,
                                   .sequence = receipt.number,
                                   .database = receipt.database };
-    const bool is_received =
-        outcome == RECEIPT_RECEIVED ||
-        (outcome == RECEIPT_CLOSED && node->now_ns >= node->blocking.failover_ns);
+    const bool is_received = is_delivered(node, outcome);
     const struct kv_op release = kv_release_of(&held, is_received ? 0 : RELEASE_RETURN);
 
     if (is_received)

@@ -27,9 +27,8 @@ struct node;
 #define HELD_CONFIRM_MS 100
 /* By the log clock. It is longer than RECEIPT_QUIET_NS, so an origin that lives confirms first. */
 #define HELD_ORPHAN_MS 5000
-/* For so long after the link to the leader has broken, a client that closes its connection confirms
- * nothing. Celery may have had a second connection to that leader: it then drops its job, and closes
- * all connections. */
+/* For so long after a change of leader, or a break of the link to it, a client that closes its
+ * connection confirms nothing: it may have dropped its job since another request has failed. */
 #define HELD_FAILOVER_MS 3000
 
 /* Whether this node's clients get their elements at least once: the setting, and the cluster's feature
@@ -39,6 +38,8 @@ bool node_holds_pops(const struct node *node);
 uint64_t node_count_held(const struct node *node);
 /* Confirms or returns a held pop of this node: clients_owner.on_receipt. */
 void node_on_receipt(void *context, struct client_receipt receipt, enum receipt_outcome outcome);
+/* Begins HELD_FAILOVER_MS. */
+void node_held_on_failover(struct node *node);
 /* Counts elements that the store has returned: kv_observer.on_return. */
 void node_on_return(void *context, uint32_t elements, bool is_lost);
 
