@@ -31,8 +31,7 @@ class Plan:
                        "StoreBytes": faults.STORE_BYTES, "SnapshotLogBytes": chance.choice([1 << 19, 1 << 20]),
                        "LogTailBytes": chance.choice([0, 65536])},
         }
-        if not released:  # it would refuse the key
-            self.settings["Pops"] = chance.choice(["at-most-once", "at-least-once"])
+        self.pops = chance.choice(["at-most-once", "at-least-once"])  # not in `settings`: released nodes refuse the key
 
     def __str__(self):
         return f"a cluster of {self.node_count}; {' '.join(workload.name() for workload in self.workloads)}"

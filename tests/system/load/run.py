@@ -21,6 +21,7 @@ DISK_BYTES = 48 << 20
 SLOW_FLUSH_MS = 40
 POLL_SECONDS = 0.05
 STATUS_SECONDS = 0.2
+RELEASED_CONFIG = "released.json"  # server.json without the keys that the released version refuses
 
 logging.getLogger("asyncio").setLevel(logging.ERROR)  # it warns of each write to a node that has just died
 
@@ -39,6 +40,8 @@ class LoadNode(Node):
         return self.cluster.directory / f"hang-{self.id}"
 
     def command(self, config):
+        if self.build:
+            config = self.cluster.directory / RELEASED_CONFIG
         if not self.cluster.plan.delays_flushes:
             return super().command(config)
         return ["env", f"LD_PRELOAD={self.cluster.build / 'tests' / 'system' / 'libslow_flushes.so'}",
@@ -184,7 +187,8 @@ class Run:
             self.fail(task.exception())
 
     async def _course(self):
-        self.cluster.write_config("server.json")
+        self.cluster.write_config(RELEASED_CONFIG)
+        self.cluster.write_config("server.json", self.cluster.settings_of(Pops=self.plan.pops))
         self.revive(self.nodes)
         await self.settle()
         watch = Watch(self.cluster, STATUS_SECONDS)

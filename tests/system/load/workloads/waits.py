@@ -3,7 +3,8 @@
 A job may be lost only with a wait whose outcome is unknown. That alone would let a node swallow job after job, so two
 more checks are sharper: during_outage() and outlast().
 
-With "Pops": "at-least-once", no job may be lost at all, and a few may come again for each fault."""
+With "Pops": "at-least-once", no job may be lost at all, and a few may come again for each fault. In an upgrade, that
+begins when all nodes are new."""
 
 import asyncio
 import collections
@@ -37,15 +38,20 @@ class Waits(Workload):
         self.delivered = collections.Counter()
         self.doubted = 0  # waits since the last fault
         self.was_new = run.is_new  # ever since then
-        self.holds = run.cluster.settings.get("Pops") == "at-least-once"
+        self.may_hold = run.plan.pops == "at-least-once"
+        self.holds = False  # all nodes have reported that they do
         self.sleepers = {}  # node: the queue on which a client waits there without a time-out
 
     async def all_report(self, name, value):
         return all([(await self.run.status(node)).get(name) == value for node in self.run.nodes])
 
-    async def prepare(self):
-        if self.holds:
+    async def await_holding(self):
+        if self.may_hold and self.run.is_new and not self.holds:
             await self.run.until("pops are held", partial(self.all_report, "pops", "at-least-once"))
+            self.holds = True
+
+    async def prepare(self):
+        await self.await_holding()
         self.sleeping = [self.run.spawn(self.outlast(Client(self.run, node))) for node in self.run.nodes]
 
     def steps(self):
@@ -66,11 +72,12 @@ class Waits(Workload):
 
     async def work(self, client, pops):
         command, job_of = self.run.chance.choice(pops)
+        is_held = self.holds
         [reply] = await client.ask_all([command])
-        self.doubted += not self.holds and not is_done(reply) and may_be_done(reply)
+        self.doubted += not is_held and not is_done(reply) and may_be_done(reply)
         if value_of(reply) is not None:
             self.delivered[job_of(reply)] += 1
-            check(self.holds or self.delivered[job_of(reply)] == 1, f"{job_of(reply)} reaches one worker")
+            check(self.may_hold or self.delivered[job_of(reply)] == 1, f"{job_of(reply)} reaches one worker")
 
     async def outlast(self, client):
         """A wait without a time-out goes on through most faults. When one ends it, the leader must forget it too: what
@@ -140,6 +147,7 @@ class Waits(Workload):
         await self.run.until(lambda: f"only waits in doubt lose a job, and {self.doubted} were: {missing()}",
                              lambda: len(missing()) <= self.doubted)
         self.doubted -= doubted
+        await self.await_holding()
 
     async def verify(self):
         run = self.run
