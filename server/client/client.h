@@ -253,6 +253,8 @@ void client_begin_wait(struct client *client);
 /* Call it for a RESP client when its listener has a whole reply, before client_complete().
  * on_receipt() is then called once, unless clients_free() comes first (redis/receipts.h). */
 void client_await_receipt(struct client *client, struct client_receipt name, uint64_t now_ns);
+/* Whether a string of this size can be sent. If not, the listener sends an error in its place. */
+bool client_can_get(const struct client *client, uint64_t size);
 /* Whether the connection is closed, so that no reply arrives. */
 bool client_is_gone(const struct client *client);
 /* To send a reply element by element, pass the elements to this listener, then call

@@ -229,9 +229,9 @@ static const struct kv_reply too_large = {
     .size = sizeof TEXT_TOO_LARGE - 1,
 };
 
-static bool fits(const struct client *client, const struct kv_reply *answer)
+bool client_can_get(const struct client *client, uint64_t size)
 {
-    return answer->size <= clients_reply_fitting(client->clients->memory_max);
+    return size <= clients_reply_fitting(client->clients->memory_max);
 }
 
 /* Collects all elements of a reply before it is sent. A reply of the text protocol begins with
@@ -242,7 +242,8 @@ static void collect(void *context, const struct kv_reply *answer)
     struct clients *clients = client->clients;
 
     if (client->is_open && !client->is_closing && clients->element_count < TEXT_ELEMENTS_MAX)
-        clients->elements[clients->element_count++] = fits(client, answer) ? *answer : too_large;
+        clients->elements[clients->element_count++] =
+            client_can_get(client, answer->size) ? *answer : too_large;
 }
 
 static void on_element(void *context, const struct kv_reply *answer)
@@ -253,7 +254,7 @@ static void on_element(void *context, const struct kv_reply *answer)
         steps_add(&client->clients->owner.steps); /* millions more may follow */
         return;
     }
-    if (!fits(client, answer))
+    if (!client_can_get(client, answer->size))
         answer = &too_large;
     if (client_is_forwarded(client)) {
         put_element(client, &(struct forward_codec_element){ .kind = FORWARD_CODEC_ELEMENT,

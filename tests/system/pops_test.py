@@ -134,6 +134,22 @@ def the_setting_changes_while_elements_are_held(build):
             check(boss.value("ZRANGE", "jobs", 0, -1, "WITHSCORES") == [b"a", b"1"], "only the held one returns")
 
 
+def an_element_that_is_too_large_to_send_returns(build):
+    with Cluster(build, 1, HOLDING) as cluster:
+        node = start(cluster)
+        with Resp(node.client_port) as boss:
+            boss.ask("RPUSH", "jobs", b"x" * (3 << 20))
+        node.stop()
+        limits = {"ClientMemoryBytes": 3 << 20, "OutputBytes": 1 << 20}
+        cluster.write_config("server.json", cluster.settings_of(Limits=limits))
+        start(cluster)
+        with Resp(node.client_port) as worker:
+            check(b"larger than this node may send" in worker.ask("BLPOP", "jobs", 0), "an error takes its place")
+            worker.ask("PING")
+            until_held(node, 0)
+            check(worker.value("LLEN", "jobs") == 1, "so it was not delivered")
+
+
 def a_backup_of_a_full_store_has_held_elements(build):
     limits = {"StoreBytes": LIMIT}
     with Clusters(build, 1, HOLDING, limits) as old, Clusters(build, 1, CALM, limits) as new:
@@ -154,4 +170,4 @@ def a_backup_of_a_full_store_has_held_elements(build):
 run(only_a_client_that_has_read_confirms, a_close_after_a_failover_confirms_nothing,
     a_close_after_a_silent_failover_confirms_nothing, a_close_at_a_stopping_node_confirms_nothing,
     silence_without_a_leader_confirms_nothing, the_setting_changes_while_elements_are_held,
-    a_backup_of_a_full_store_has_held_elements)
+    an_element_that_is_too_large_to_send_returns, a_backup_of_a_full_store_has_held_elements)

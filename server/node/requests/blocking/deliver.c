@@ -96,8 +96,10 @@ static void put_back(struct node *node, const struct kv_record *record)
 }
 
 /* Finishes a blocked client of this node whose record was applied: replies, or puts the elements
- * back if the client has left. `first` is the first element of the reply. */
-static void deliver(struct node *node, const struct kv_record *record, const struct kv_reply *first)
+ * back if the client has left. `first` is the first element of the reply, and `largest` the size of its
+ * longest string. */
+static void deliver(struct node *node, const struct kv_record *record, const struct kv_reply *first,
+                    uint64_t largest)
 {
     const bool is_error = first->type == KV_REPLY_ERROR;
     struct blocked_client *blocked = blocked_find(&node->blocking, record->sequence);
@@ -106,7 +108,10 @@ static void deliver(struct node *node, const struct kv_record *record, const str
     const struct client_receipt receipt = { record->sequence, op.database };
 
     if (blocked != NULL && blocked->client != NULL) {
-        if (is_held)
+        if (is_held && !client_can_get(blocked->client, largest))
+            node_on_receipt(node, receipt,
+                            RECEIPT_LOST); /* the client gets an error in its place */
+        else if (is_held)
             client_await_receipt(blocked->client, receipt, node->now_ns);
         blocked_reply(blocked, is_error ? first : NULL, NULL);
     } else if (blocked != NULL && blocked->end != BLOCKED_LEFT) {
@@ -171,6 +176,7 @@ struct filter {
     /* the client; or `blocking->reply` if the client has left; or no listener */
     struct kv_listener to;
     struct kv_reply first;
+    uint64_t largest;
     bool has_begun;
 };
 
@@ -189,6 +195,8 @@ static void pass_on(void *context, const struct kv_reply *element)
         if (is_null(element) || element->type == KV_REPLY_ERROR)
             filter->to.on_reply = NULL;
     }
+    if (element->type == KV_REPLY_BYTES && element->size > filter->largest)
+        filter->largest = element->size;
     if (filter->to.on_reply != NULL)
         filter->to.on_reply(filter->to.context, element);
 }
@@ -220,7 +228,7 @@ bool node_apply_pop(struct node *node, const struct kv_record *record)
     if (registration != NULL)
         node_leader_queue_applied(node, registration, !is_nothing);
     if (is_ours && !is_nothing)
-        deliver(node, record, first);
+        deliver(node, record, first, filter.largest);
     buffer_take(&blocking->reply, blocking->reply.size);
     buffer_let_go(&blocking->reply);
     return true;
