@@ -1,6 +1,7 @@
 """Scripts that write, that only read, and that write only sometimes. Each returns the word that it was given, and one
 that writes takes effect once. Other workloads put some of their commands into scripts too."""
 
+import hashlib
 import itertools
 from functools import partial
 
@@ -30,7 +31,8 @@ class Scripts(Workload):
 
     def steps(self):
         return [step for node in self.run.nodes
-                for step in (partial(self.step, node), partial(self.read, Client(self.run, node)))]
+                for step in (partial(self.step, node), partial(self.read, Client(self.run, node)),
+                             partial(self.run_by_hash, Client(self.run, node)))]
 
     async def read(self, client):
         """On a connection of its own, where it waits behind no write: so one is under way whenever a leader is lost."""
@@ -38,6 +40,17 @@ class Scripts(Workload):
         least = self.counted[node]
         reply = await client.ask("EVAL", READ, 1, f"counter:{node.id}", word)
         check(reply[0] == word and reply[1] >= least, f"a script with the word {word} reads at least {least}: {reply}")
+
+    async def run_by_hash(self, client):
+        """A script that is new to all nodes. Whichever leads finds it, as long as the client's node has it."""
+        word = b"%d" % next(self.words)
+        source = b"return '%s'" % word
+        teach = self.run.chance.choice([("SCRIPT", "LOAD", source), ("EVAL", source, 0)])
+        by_hash = ("EVALSHA", hashlib.sha1(source).hexdigest(), 0)
+        taught, reply = await client.ask_all([teach, by_hash], expected=("NOSCRIPT",))
+        value_of(taught)
+        check("NOSCRIPT" not in str(reply), f"the script {word} is found")
+        check(value_of(reply) == word, f"a hash names its own script: {reply} for {word}")
 
     async def step(self, node):
         scripts = self.run.chance.choices([READ, LOCK, ADD], k=self.run.chance.randint(1, 3))
