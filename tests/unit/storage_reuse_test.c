@@ -157,6 +157,35 @@ START_TEST(a_snapshot_takes_the_space_of_spares)
 }
 END_TEST
 
+/* As a leader and as a follower, which also reports that room. */
+START_TEST(a_large_entry_takes_the_space_of_spares)
+{
+    struct subject subject = subject_new(STORAGE_FLUSH_SYNC);
+    const struct entry large = { .size = 5 * FIXTURE_SEGMENT_BYTES, .term = 1 };
+    uint64_t space = 0;
+
+    append(&subject, 150, 1);
+    compact(&subject, 150);
+    const int spares = spare_files(&subject);
+    do
+        os_disk_space(subject.os, space += STORAGE_BLOCK);
+    while (!os_has_space(subject.os, FIXTURE_DIRECTORY, 1));
+    ck_assert(!storage_room(subject.storage, 20 * FIXTURE_SEGMENT_BYTES, false));
+    ck_assert_int_eq(spare_files(&subject), spares); /* to try would be futile */
+    if (_i == 0) {
+        ck_assert(storage_room(subject.storage, large.size, false));
+    } else {
+        ck_assert_uint_ge(storage_room_at_most(subject.storage, STORAGE_BLOCK), large.size);
+        ck_assert_uint_eq(storage_room_for(subject.storage, &large, 1, 1), 1);
+    }
+    ck_assert_int_eq(history_entry(subject.history, subject.storage, 151, 1, large.size), 0);
+    flush(&subject);
+    os_disk_space(subject.os, UINT64_MAX);
+    cut_and_open(&subject);
+    subject_free(&subject);
+}
+END_TEST
+
 /* A large record needs the next segment while the temporary name of its file is being flushed. Its own name finds no
  * descriptor to be flushed by: what ends then is the flush of the other one. */
 START_TEST(a_flush_of_the_old_name_does_not_stand_for_the_new_one)
@@ -295,6 +324,7 @@ int main(void)
     tcase_add_test(tcase, spares_outlive_a_restart);
     tcase_add_test(tcase, as_many_spares_stay_as_a_snapshot_frees);
     tcase_add_test(tcase, a_snapshot_takes_the_space_of_spares);
+    tcase_add_loop_test(tcase, a_large_entry_takes_the_space_of_spares, 0, 2);
     tcase_add_test(tcase, a_flush_of_the_old_name_does_not_stand_for_the_new_one);
     tcase_add_test(tcase, no_spare_takes_the_name_of_another);
     tcase_add_loop_test(tcase, a_lost_header_costs_no_vote, 20, 22);

@@ -335,17 +335,12 @@ bool storage_expects_room(const struct storage *storage, size_t size)
            (is_ready(storage, bytes, STORAGE_RESERVE_BYTES) || !prepare_is_short(storage, bytes));
 }
 
-/* An entry goes into a ready segment, or into the file that becomes the next one. That file may
- * already hold some space. */
+/* An entry goes into a ready segment, or into the file that becomes the next one. */
 uint64_t storage_room_at_most(const struct storage *storage, uint64_t free_bytes)
 {
-    const struct prepare *prepare = &storage->prepare;
-    uint64_t most = free_bytes;
+    const uint64_t held = prepare_held_bytes(storage);
+    uint64_t most = free_bytes < UINT64_MAX - held ? free_bytes + held : UINT64_MAX;
 
-    if (prepare->fd >= 0)
-        most += prepare->written > prepare->reused ? prepare->written : prepare->reused;
-    else if (storage->compact.spare_count > 0)
-        most += storage->segment_bytes;
     for (uint32_t slot = storage->current; slot < storage->segments.count; slot++)
         most = room_in(storage, slot) > most ? room_in(storage, slot) : most;
     return most;

@@ -272,11 +272,13 @@ static inline void log_note_term(struct storage *storage, uint64_t term)
 void prepare_init(struct prepare *prepare);
 void prepare_release(struct storage *storage); /* leaves the temporary file for the next start */
 /* Finishes the next segment before returning. It has the usual size, or what records of `bytes` in
- * total need, unless a smaller one already has its name. -ENOSPC: the disk is full; nothing is
+ * total need, unless a smaller one already has its name. It removes spares if it needs their space. -ENOSPC: the disk is full; nothing is
  * lost, try again later. Any other error is final. */
 int prepare_now(struct storage *storage, uint64_t bytes);
 /* Whether the last attempt lacked space, and one for records of `bytes` would need as much. */
 bool prepare_is_short(const struct storage *storage, uint64_t bytes);
+/* The space that the next segment can have besides the free one: that of its file so far, and of all spares. */
+uint64_t prepare_held_bytes(const struct storage *storage);
 /* Whether so many bytes need a larger segment than usual, and the disk has no space for it. To try would
  * take all that is left. */
 bool prepare_is_futile(const struct storage *storage, uint64_t bytes);

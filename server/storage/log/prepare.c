@@ -92,11 +92,22 @@ bool prepare_is_short(const struct storage *storage, uint64_t bytes)
     return storage->prepare.shortage < 0 && size_for(storage, bytes) >= wanted_size(storage);
 }
 
+uint64_t prepare_held_bytes(const struct storage *storage)
+{
+    const struct prepare *prepare = &storage->prepare;
+    const uint64_t spares = (uint64_t)storage->compact.spare_count * storage->segment_bytes;
+
+    if (prepare->fd < 0)
+        return spares;
+    return spares + (prepare->written > prepare->reused ? prepare->written : prepare->reused);
+}
+
 bool prepare_is_futile(const struct storage *storage, uint64_t bytes)
 {
-    const uint64_t size = size_for(storage, bytes);
+    const uint64_t size = size_for(storage, bytes), held = prepare_held_bytes(storage);
 
-    return size > storage->segment_bytes && !os_has_space(storage->os, storage->log_path, size);
+    return size > storage->segment_bytes && size > held &&
+           !os_has_space(storage->os, storage->log_path, size - held);
 }
 
 static struct format_segment next_segment(struct storage *storage)
@@ -387,6 +398,8 @@ int prepare_now(struct storage *storage, uint64_t bytes)
 {
     storage->prepare.size_wanted = size_for(storage, bytes);
     int code = finish_now(storage);
+    while (storage->code == 0 && segment_wants_space(code) && compact_reclaim(storage))
+        code = finish_now(storage);
     return code < 0 ? handle_error(storage, code) : 0;
 }
 
