@@ -75,3 +75,12 @@ static inline void steps_copy(struct steps *steps, void *to, const void *from, s
         memcpy((uint8_t *)to + at, (const uint8_t *)from + at, piece);
     }
 }
+
+/* memmove() of any size, to a lower address. */
+static inline void steps_move_down(struct steps *steps, void *to, const void *from, size_t size)
+{
+    for (size_t at = 0, piece; at < size; at += piece) {
+        piece = steps_piece(steps, size - at);
+        memmove((uint8_t *)to + at, (const uint8_t *)from + at, piece);
+    }
+}

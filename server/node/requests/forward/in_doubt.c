@@ -74,14 +74,14 @@ static bool read_now(struct node *node, struct forward_queue *queue)
 
 /* Keeps the reply of a script that this node ran as the leader. That reply is stored after the
  * encoded request. */
-static void keep_own_reply(struct forward_queue *queue)
+static void keep_own_reply(struct node *node, struct forward_queue *queue)
 {
     const uint8_t *bytes = buffer_front(&queue->requests) + queue->seen_bytes;
     size_t before = queue->kept.size;
     uint32_t front = load_u32(bytes);
     uint32_t size = forward_queue_at(queue, queue->seen)->size - front;
 
-    buffer_must_add(&queue->kept, bytes + front, size);
+    buffer_must_add_long(&queue->kept, bytes + front, size, &node->steps);
     end_reply(queue, before);
 }
 
@@ -93,7 +93,7 @@ static void pass_over(struct node *node, struct forward_queue *queue)
     bool may_read = !next->is_write || queue == &node->forward.queues[QUEUE_SCRIPTS];
 
     if (!next->is_write && queue == &node->deposed.queues[DEPOSED_SCRIPTS])
-        keep_own_reply(queue);
+        keep_own_reply(node, queue);
     /* after a snapshot, a read could see later writes of its connection */
     else if (queue->seen < queue->in_snapshot)
         next->outcome = next->is_write ? FORWARDED_IN_SNAPSHOT : FORWARDED_REFUSED;
@@ -149,7 +149,7 @@ static void apply_next(struct node *node, struct forward_queue *queue,
 
     if (queue == &node->deposed.queues[DEPOSED_SCRIPTS]) {
         kv_apply(node->kv, record, NULL);
-        keep_own_reply(queue);
+        keep_own_reply(node, queue);
     } else if (queue == &node->forward.queues[QUEUE_SCRIPTS] ||
                ran_as_script(node, queue, record)) {
         kv_apply(node->kv, record, NULL);
@@ -334,7 +334,7 @@ void node_settle_queue(struct node *node, struct forward_queue *queue)
 {
     while (queue->first < queue->seen)
         if (may_go_again(queue))
-            forward_queue_defer(queue);
+            forward_queue_defer(queue, &node->steps);
         else
             reply_to_first(node, queue);
     trust_reads(queue);
@@ -345,7 +345,7 @@ void node_settle_queue(struct node *node, struct forward_queue *queue)
             forward_queue_at(queue, queue->first)->outcome = FORWARDED_IN_SNAPSHOT;
             reply_to_first(node, queue);
         }
-        forward_queue_drop_gone(queue, queue->in_doubt);
+        forward_queue_drop_gone(queue, queue->in_doubt, &node->steps);
         queue->in_doubt = queue->first;
     } else if (node->now_ns >= node_doubt_ends_ns(node, queue)) {
         node_give_up_in_doubt(node, queue);

@@ -2,7 +2,6 @@
 
 #include <assert.h>
 #include <stdlib.h>
-#include <string.h>
 
 struct node_forwarded *forward_queue_at(const struct forward_queue *queue, uint64_t number)
 {
@@ -52,13 +51,13 @@ struct node_forwarded forward_queue_pop(struct forward_queue *queue)
     return first;
 }
 
-void forward_queue_defer(struct forward_queue *queue)
+void forward_queue_defer(struct forward_queue *queue, struct steps *steps)
 {
     struct node_forwarded first = *forward_queue_at(queue, queue->first);
 
     /* reserve first: growing may move the bytes that are copied */
     buffer_must_reserve(&queue->requests, first.size);
-    buffer_add(&queue->requests, buffer_front(&queue->requests), first.size);
+    buffer_must_add_long(&queue->requests, buffer_front(&queue->requests), first.size, steps);
     (void)forward_queue_pop(queue);
     first.kept = 0;
     first.outcome = FORWARDED_OPEN;
@@ -81,7 +80,7 @@ uint64_t forward_queue_sent(const struct forward_queue *queue)
 void forward_queue_remove_if(struct forward_queue *queue,
                              bool (*ends)(void *context, uint64_t number,
                                           const struct node_forwarded *forwarded),
-                             void *context)
+                             void *context, struct steps *steps)
 {
     uint8_t *front = queue->requests.memory + queue->requests.start;
     uint64_t last = queue->first;
@@ -91,7 +90,7 @@ void forward_queue_remove_if(struct forward_queue *queue,
         const struct node_forwarded forwarded = *forward_queue_at(queue, i);
         if (!ends(context, i, &forwarded)) {
             if (to != from)
-                memmove(front + to, front + from, forwarded.size);
+                steps_move_down(steps, front + to, front + from, forwarded.size);
             to += forwarded.size;
             *forward_queue_at(queue, last++) = forwarded;
         }
@@ -120,11 +119,11 @@ static bool ends_if_gone(void *context, uint64_t number, const struct node_forwa
     return true;
 }
 
-void forward_queue_drop_gone(struct forward_queue *queue, uint64_t end)
+void forward_queue_drop_gone(struct forward_queue *queue, uint64_t end, struct steps *steps)
 {
     assert(!queue->is_open);
     if (has_gone(queue, end))
-        forward_queue_remove_if(queue, ends_if_gone, &end);
+        forward_queue_remove_if(queue, ends_if_gone, &end, steps);
 }
 
 void forward_queue_release(struct forward_queue *queue)

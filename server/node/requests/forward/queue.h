@@ -10,6 +10,7 @@
 
 #include "raft/raft.h"
 #include "server/base/buffer.h"
+#include "server/base/steps.h"
 #include "server/client/client.h"
 
 /* What the log has shown about a forwarded request. */
@@ -85,7 +86,7 @@ void forward_queue_push(struct forward_queue *queue, const struct node_forwarded
 /* Removes the first request, with its bytes and its kept reply. */
 struct node_forwarded forward_queue_pop(struct forward_queue *queue);
 /* Moves the first request to the end of the queue, as if it had just arrived. */
-void forward_queue_defer(struct forward_queue *queue);
+void forward_queue_defer(struct forward_queue *queue, struct steps *steps);
 /* The number after the last request that was sent completely. */
 uint64_t forward_queue_sent(const struct forward_queue *queue);
 /* Calls `ends` for each request in order, and removes those for which it returns true: it has then
@@ -94,8 +95,8 @@ uint64_t forward_queue_sent(const struct forward_queue *queue);
 void forward_queue_remove_if(struct forward_queue *queue,
                              bool (*ends)(void *context, uint64_t number,
                                           const struct node_forwarded *forwarded),
-                             void *context);
+                             void *context, struct steps *steps);
 /* Removes the requests below `end` whose clients have disconnected. The queue's channel must be
  * closed. */
-void forward_queue_drop_gone(struct forward_queue *queue, uint64_t end);
+void forward_queue_drop_gone(struct forward_queue *queue, uint64_t end, struct steps *steps);
 void forward_queue_release(struct forward_queue *queue);

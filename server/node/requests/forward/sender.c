@@ -265,7 +265,7 @@ static bool refuse_as_busy(struct node *node, struct forward_queue *queue, uint6
         return false;
     queue->is_busy = true;
     queue->busy_from = queue->base + taken;
-    forward_queue_remove_if(queue, ends_as_busy, &(struct busy_queue){ node, queue });
+    forward_queue_remove_if(queue, ends_as_busy, &(struct busy_queue){ node, queue }, &node->steps);
     queue->sent = 0;
     for (uint64_t i = queue->first; i != queue->last; i++) {
         const struct node_forwarded *forwarded = forward_queue_at(queue, i);
