@@ -70,21 +70,19 @@ def too_many_commands_or_elements_are_refused_as_a_whole(build):
             check(site.exchange(zadd) == TOO_MANY, "a command")
             reply = site.exchange(encode(["MULTI"]) + encode(["SET", "k", 1]) + zadd + encode(["EXEC"]))
             check(TOO_MANY + b"-EXECABORT" in reply, f"a transaction with that command: {reply!r}")
-            script = "redis.call('SET', 'k', 1) for i = 1, ARGV[1] do redis.pcall('LSET', 'l', 0, '') end"
-            check(site.client.ask("EVAL", script, 0, most + 1) == TOO_MANY, "a script")
+        script = "redis.call('SET', 'k', 1) for i = 1, ARGV[1] do redis.call('RPOPLPUSH', 'l', 'l') end"
+        check(site.client.ask("EVAL", script, 0, (1 << 34) // 32768) == TOO_MANY, "a script")
         check(site.client.value("EXISTS", "k") == 0, "nothing has an effect")
 
 
 def a_huge_transaction_is_not_left_half_done(build):
-    """Its commands leave a quarter of the bound on other work, and its RENAMEs need more than that."""
-    if IS_SHORT:
-        print("  left out: it takes long")
-        return
+    """Its difference just stays within the bound on work, but the prices of its LMOVEs lower that."""
+    difference = ["SDIFFSTORE", "out", *["s"] * 6500]
     with watched(build, keeps_leader=False) as site:
-        site.client.value("SET", "a", bytes(1 << 20))
-        renames = (encode(["RENAME", "a", "b"]) + encode(["RENAME", "b", "a"])) * 600
-        reply = site.exchange(encode(["MULTI"]) + encode(["SET", "k", 1]) + encode(["LREM", "l", 0, ""]) * 695_000 + renames +
-                              encode(["EXEC"]))
+        add_members(site.client, "s", 10_000)
+        check(site.client.ask(*difference) == b":0\r\n", "alone, the difference is allowed")
+        moves = encode(["LMOVE", "l", "l", "LEFT", "LEFT"]) * 145_000
+        reply = site.exchange(encode(["MULTI"]) + encode(["SET", "k", 1]) + moves + encode(difference) + encode(["EXEC"]))
         check(reply.endswith(b"+QUEUED\r\n" + TOO_MANY), f"it is refused as a whole: {reply[-200:]!r}")
         check(site.client.value("EXISTS", "k") == 0, "nothing has an effect")
 
@@ -294,6 +292,32 @@ def nodes_of_the_release_get_no_long_work(build, released):
         check(all(b"upgrade" in reply for reply in replies), f"nor a log that the leader has not applied: {replies}")
 
 
+@with_release
+def a_stalled_leader_takes_no_copy_of_unknown_cost(build, released):
+    """The union cannot wait until the RENAME before it is applied, and older nodes would do all of its work."""
+    if Settings.sanitized:
+        print("  left out: a sanitizer wants to be the first library of a process")
+        return
+    with Cluster(build, 3, {"ElectionMinMs": round(patience(300)), "ElectionMaxMs": round(patience(400))}) as cluster:
+        old, leader, other = cluster.nodes
+        old.build, stall = released, cluster.directory / "stall"
+        stalling = ["env", f"LD_PRELOAD={cluster.build / 'tests/system/libslow_flushes.so'}", "SLOW_FLUSHES_MS=0",
+                    f"SLOW_FLUSHES_WHILE={stall}"]
+        for node in old, other:
+            node.command = lambda config, plain=node.command: [*stalling, *plain(config)]
+        cluster.start()
+        hand_over(cluster, leader)
+        with Resp(leader.client_port, patience(30)) as renamer, Resp(leader.client_port, patience(30)) as client:
+            add_members(client, "new", 10_000)
+            cluster.agree()
+            stall.touch()
+            check(b"nothing commits" in renamer.ask("RENAME", "new", "cur"), "the RENAME is in the log, and in doubt")
+            check(client.ask("SUNIONSTORE", "out", *["cur"] * 100).startswith(b"-TRYAGAIN nothing commits"), "the union is refused")
+            stall.unlink()
+            eventually("the RENAME commits", lambda: client.ask("SCARD", "cur") == b":10000\r\n")
+            check(client.value("EXISTS", "out") == 0, "the union has no effect")
+
+
 def a_swap_costs_no_more_while_clients_wait(build):
     with Cluster(build, 1) as cluster, contextlib.ExitStack() as stack:
         node = cluster.start()
@@ -320,4 +344,5 @@ run(no_command_gets_past_the_bounds_behind_another, too_many_commands_or_element
     small_copies_fit_beside_a_large_one, expiries_take_an_eighth_more_at_most, what_an_entry_drops_does_not_pile_up,
     a_swap_costs_no_more_while_clients_wait, a_log_that_aborts_the_release_opens,
     an_old_entry_that_needs_too_much_memory_is_named, nodes_of_the_release_get_no_long_work,
-    a_union_behind_the_rename_of_another_client_keeps_store_bytes, seconds=120)
+    a_union_behind_the_rename_of_another_client_keeps_store_bytes, a_stalled_leader_takes_no_copy_of_unknown_cost,
+    seconds=120)

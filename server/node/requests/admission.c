@@ -25,8 +25,6 @@
 #define NEXT_WRITE_NS 50000000u
 #define SCRIPT_REPLY_BYTES 16384 /* an estimate: the real size is known only after the run */
 
-static const char nothing_commits[] = "nothing commits: the disks of a majority are not responding";
-
 static uint64_t uncommitted_bytes(const struct node *node)
 {
     const struct raft *raft = &node->raft;
@@ -139,12 +137,15 @@ const char *node_why_full(const struct node *node, const struct kv_record *recor
         return "UncommittedBytes: too many bytes are waiting to be committed";
     if (!node_has_batch_left(node))
         return "1023 batches are waiting to be committed";
-    if (node->commits.are_stalled &&
-        raft_majority_room(&node->raft, node->disk.room != NODE_NO_ROOM) == RAFT_ROOM)
-        return nothing_commits;
-
+    /* A stall refuses every write. If full disks may be its cause, their error says more. */
+    const bool is_stalled = node->commits.are_stalled;
+    const bool only_hangs =
+        is_stalled && raft_majority_room(&node->raft, node->disk.room != NODE_NO_ROOM) == RAFT_ROOM;
+    const char *no_space = only_hangs ? NULL : node_why_no_space(node, record, cost);
+    if (is_stalled && no_space == NULL)
+        return "nothing commits: the disks of a majority are not responding";
     *error = REPLY_NO_SPACE;
-    return node_why_no_space(node, record, cost);
+    return no_space;
 }
 
 /* Estimates the cost of a request's op, allowing for the same client's writes in flight. */
@@ -303,11 +304,6 @@ enum client_verdict node_admit_write(struct node *node, struct client *client,
             return node_refuse(client, request, REPLY_REFUSED, why_too_much(node, &cost),
                                &node->counters.busy);
         full = node_why_full(node, record, &cost, &error);
-        /* Its cost is unknown until the writes in flight are applied, and it cannot wait for that. */
-        if (full == NULL && node->commits.are_stalled && is_unsure(node, &cost)) {
-            full = nothing_commits;
-            error = REPLY_BUSY;
-        }
     }
     if (full != NULL && error == REPLY_BUSY &&
         waits_at_limit(node, client, request, kv_record_size(record)))
