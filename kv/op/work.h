@@ -22,7 +22,8 @@
  * the transactions of one entry share KV_ENTRY_READ_WORK_MAX. Replies are limited by that node's setting
  * (struct kv_limits).
  *
- * By these prices, an entry takes 26 s at most. tests/bench/kv_work_bench.c compares prices with times. */
+ * By these prices, an entry takes about 26 s at most; on awkward data, it takes up to twice its price.
+ * tests/bench/kv_work_bench.c compares prices with times. */
 #pragma once
 
 #include "kv/op/context.h"
