@@ -3,6 +3,11 @@
 #include <stdlib.h>
 #include <string.h>
 
+#ifndef BLOCKS_ARE_POISONED
+#define ASAN_POISON_MEMORY_REGION(bytes, size) ((void)0)
+#define ASAN_UNPOISON_MEMORY_REGION(bytes, size) ((void)0)
+#endif
+
 struct free_block {
     struct free_block *next;
 };
@@ -20,6 +25,7 @@ void *blocks_get(struct blocks *blocks, size_t size)
     struct free_block *block = blocks->lists[list];
     if (block == NULL)
         return malloc(list * BLOCKS_SIZE_STEP);
+    ASAN_UNPOISON_MEMORY_REGION(block, list * BLOCKS_SIZE_STEP);
     blocks->lists[list] = block->next;
     blocks->kept_bytes -= list * BLOCKS_SIZE_STEP;
     return block;
@@ -49,6 +55,7 @@ void blocks_put(struct blocks *blocks, void *block, size_t size)
         return;
     }
     freed->next = blocks->lists[list];
+    ASAN_POISON_MEMORY_REGION(freed + 1, list * BLOCKS_SIZE_STEP - sizeof *freed);
     blocks->lists[list] = freed;
     blocks->kept_bytes = kept_bytes;
 }

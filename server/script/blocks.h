@@ -5,6 +5,19 @@
 
 #include <stddef.h>
 
+/* The address sanitizer is told which blocks are free, or it would miss a use of a value that Lua
+ * has collected. */
+#ifdef __SANITIZE_ADDRESS__ /* gcc */
+#define BLOCKS_ARE_POISONED
+#elif defined(__has_feature)
+#if __has_feature(address_sanitizer) /* clang */
+#define BLOCKS_ARE_POISONED
+#endif
+#endif
+#ifdef BLOCKS_ARE_POISONED
+#include <sanitizer/asan_interface.h>
+#endif
+
 #define BLOCKS_SIZE_STEP 16u
 #define BLOCKS_SIZE_MAX 1024u            /* larger ones are the C library's */
 #define BLOCKS_KEPT_BYTES_MAX (1u << 20) /* in all lists */

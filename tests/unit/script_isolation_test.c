@@ -268,6 +268,21 @@ START_TEST(free_blocks_are_used_again_and_have_a_bound)
 }
 END_TEST
 
+#ifdef BLOCKS_ARE_POISONED
+START_TEST(the_sanitizer_sees_a_use_of_a_free_block)
+{
+    struct blocks blocks = { 0 };
+    uint8_t *block = blocks_get(&blocks, 100);
+
+    blocks_put(&blocks, block, 100);
+    ck_assert(__asan_address_is_poisoned(block + 24) && __asan_address_is_poisoned(block + 99));
+    ck_assert_ptr_eq(blocks_get(&blocks, 112), block);
+    ck_assert_ptr_null(__asan_region_is_poisoned(block, 112));
+    free(block);
+}
+END_TEST
+#endif
+
 static void expect_as_printf(double number)
 {
     char ours[SCRIPT_NUMBER_SIZE + 1], theirs[sizeof ours];
@@ -306,6 +321,9 @@ int main(void)
                         sizeof plain_tables / sizeof plain_tables[0]);
     tcase_add_test(tc, a_run_builds_no_library);
     tcase_add_test(tc, free_blocks_are_used_again_and_have_a_bound);
+#ifdef BLOCKS_ARE_POISONED
+    tcase_add_test(tc, the_sanitizer_sees_a_use_of_a_free_block);
+#endif
     tcase_add_test(tc, numbers_are_printed_as_by_printf);
 
     Suite *suite = suite_create("script_isolation");
