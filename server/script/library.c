@@ -220,17 +220,15 @@ static int os_clock(lua_State *lua)
     return 1;
 }
 
-/* Replaces a function of C in the table on top of the stack with `wrapper`, which ends with
- * call_wrapped(). That calls it directly, so that errors have its name; it finds its own upvalue,
- * if it has one, as the wrapper's first. */
-static void wrap(lua_State *lua, const char *name, lua_CFunction wrapper)
+/* Replaces the function of C on top of the stack with `wrapper`, which ends with call_wrapped().
+ * That calls it directly, so that errors have its name; it finds its own upvalue, if it has one, as
+ * the wrapper's first. */
+static void wrap(lua_State *lua, lua_CFunction wrapper)
 {
-    lua_getfield(lua, -1, name);
     if (lua_getupvalue(lua, -1, 1) == NULL)
         lua_pushnil(lua);
     lua_insert(lua, -2);
     lua_pushcclosure(lua, wrapper, 2);
-    lua_setfield(lua, -2, name);
 }
 
 static int call_wrapped(lua_State *lua)
@@ -283,11 +281,11 @@ void script_open_cjson(lua_State *lua)
     lua_setfield(lua, -2, "decode");
     lua_pushnil(lua);
     lua_setfield(lua, -2, "new");
-    for (lua_pushnil(lua); lua_next(lua, -2) != 0; lua_pop(lua, 2)) {
+    for (lua_pushnil(lua); lua_next(lua, -2) != 0;) {
         const char *name = lua_tostring(lua, -2);
-        lua_pushvalue(lua, -3);
-        if (lua_iscfunction(lua, -2) && strcmp(name, "encode") != 0 && strcmp(name, "decode") != 0)
-            wrap(lua, name, change_setting);
+        if (lua_iscfunction(lua, -1) && strcmp(name, "encode") != 0 && strcmp(name, "decode") != 0)
+            wrap(lua, change_setting);
+        lua_setfield(lua, -3, name);
     }
     script_set_global(lua, "cjson");
 }
@@ -307,7 +305,7 @@ static const char *const globals[] = {
 };
 /* And those that could tell the view of a library from a copy (globals.c). */
 static const char *const raw_globals[] = {
-    "getmetatable", "setmetatable", "next", "pairs", "rawget", "rawset",
+    "getmetatable", "setmetatable", "next", "rawget", "rawset",
 };
 
 static const luaL_Reg math_functions[] = {
@@ -419,6 +417,16 @@ static void allow(lua_State *lua, const char *name)
     script_set_global(lua, name);
 }
 
+/* pairs() returns its upvalue, a `next` of its own, which a script may call with any table. */
+static void allow_pairs(lua_State *lua)
+{
+    lua_getglobal(lua, "pairs");
+    (void)lua_getupvalue(lua, -1, 1);
+    wrap(lua, unshare_first);
+    (void)lua_setupvalue(lua, -2, 1);
+    script_set_global(lua, "pairs");
+}
+
 void script_open_library(lua_State *lua)
 {
     open_lua(lua);
@@ -428,11 +436,12 @@ void script_open_library(lua_State *lua)
     set_functions(lua, math_functions);
     for (size_t i = 0; i < sizeof globals / sizeof globals[0]; i++)
         allow(lua, globals[i]);
-    lua_pushvalue(lua, LUA_GLOBALSINDEX);
     for (size_t i = 0; i < sizeof raw_globals / sizeof raw_globals[0]; i++) {
-        wrap(lua, raw_globals[i], unshare_first);
-        allow(lua, raw_globals[i]);
+        lua_getglobal(lua, raw_globals[i]);
+        wrap(lua, unshare_first);
+        script_set_global(lua, raw_globals[i]);
     }
+    allow_pairs(lua);
     lua_pushcfunction(lua, safe_pcall);
     script_set_global(lua, "pcall");
 

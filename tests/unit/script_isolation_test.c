@@ -201,6 +201,7 @@ static const struct {
 } plain_tables[] = {
     { "local n = 0 for _ in pairs(bit) do n = n + 1 end return n", "12" },
     { "return (next(os))", "clock" },
+    { "local step = pairs({}) return (step(os))", "clock" },
     { "return type(rawget(redis, 'call'))", "function" },
     { "return tostring(getmetatable(redis))", "nil" },
     { "return type(setmetatable(redis, nil).call)", "function" },
