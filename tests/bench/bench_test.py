@@ -9,6 +9,8 @@ import sys
 import tempfile
 
 sys.path.insert(0, str(pathlib.Path(__file__).resolve().parent.parent / "system"))
+import failover  # noqa: E402
+import model  # noqa: E402
 import report  # noqa: E402
 from bench import HEADLINES, PARTS  # noqa: E402
 from cluster import Failure, check, run  # noqa: E402
@@ -60,8 +62,12 @@ def figures_have_their_places(_build):
         text = page.read_text()
     check(text.count("| new |") == text.count("\nMeasured ") == text.count("\nMeasured here.\n") == 3, "once a section")
     check(text.count("| new | 2 |\n") == 1, "a row is replaced in its own section")
-    for sentence in HEADLINES:
-        check(re.search(re.escape(sentence).replace(r"\{\}", r"[\d.]+"), report.README.read_text()), f"the README says: {sentence}")
+    for file, sentence in [*((report.README, sentence) for sentence in HEADLINES), (model.COSTS_FILE, model.COSTS_WORDS),
+                           *((file, failover.HEADLINE) for file in failover.HEADLINE_FILES)]:
+        check(file.exists() and re.search(re.escape(sentence).replace(r"\{\}", r"[\d.]+"), file.read_text()),
+              f"{file} says: {sentence}")
+    for section in failover.SECTION, model.SECTION:
+        check(f"\n## {section}\n" in report.RESULTS.read_text(), f"the special cases have the section '{section}'")
 
 
 if __name__ == "__main__":

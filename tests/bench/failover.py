@@ -22,6 +22,10 @@ from cluster import Cluster, cpu_seconds, describe_times, time_failovers  # noqa
 from loads import raftkv_bench  # noqa: E402
 from machine import machine_sentence  # noqa: E402
 
+# Where --write puts what it has found.
+SECTION = "Failover and idle nodes"
+HEADLINE, HEADLINE_FILES = "replaced in {} ms (median)", (report.PAGE, report.README)
+
 IDLE_SECONDS = 5
 IDLE_SHARE_MAX = 0.01
 MEDIAN_SECONDS_MAX, WORST_SECONDS_MAX = 0.045, 0.15
@@ -72,8 +76,8 @@ def measure(cluster, options):
     yield ("the same with encrypted links", describe_times(encrypted), "no more than 5 ms longer with encrypted links",
            statistics.median(encrypted) <= median + ENCRYPTION_SECONDS_MAX)
     if options.write:
-        for file in (report.PAGE, report.README):
-            report.replace_figures(file, "replaced in {} ms (median)", f"{median * 1e3:.0f}")
+        for file in HEADLINE_FILES:
+            report.replace_figures(file, HEADLINE, f"{median * 1e3:.0f}")
     frozen = time_failovers(cluster, options.freezes, signal.SIGSTOP)
     yield (f"from its `kill -STOP`, {options.freezes} times", describe_times(frozen),
            "a median of at most 300 ms if the leader is frozen", statistics.median(frozen) <= FROZEN_SECONDS_MAX)
@@ -106,7 +110,7 @@ def main():
             text = (f"`{report.command('bench failover', sys.argv[1:])}`; {machine}.\n\n"
                     + report.table(["three nodes on one machine", "measured"], [row[:2] for row in found]) + EXPLANATION)
             if options.write:
-                report.replace_section(report.RESULTS, "Failover and idle nodes", text)
+                report.replace_section(report.RESULTS, SECTION, text)
     print("\n" + text)
     for _, value, promise, holds in found:
         print(f"{'kept' if holds else 'BROKEN':7} {promise}: {value}")

@@ -49,7 +49,7 @@ def ended_cpu_seconds():
 def probe_disk(directory, files=1):
     """Seconds of writes of 4 KiB with fdatasync: PROBE_COUNT into each of so many files that are there, all at once."""
     with concurrent.futures.ThreadPoolExecutor(files) as pool:
-        return sum(pool.map(_probe_file, [directory / f"probe-{i}" for i in range(files)]), [])
+        return sum(pool.map(_probe_file, [directory / f"probe-{os.getpid()}-{i}" for i in range(files)]), [])
 
 
 def _probe_file(file):

@@ -48,6 +48,10 @@ ROUND_TRIPS, CLOSED_PORT = 50, 9
 WAITED_MAX = 0.1
 ERROR_MAX = 0.2
 
+# Where --write puts what it has found.
+SECTION = "Before you buy machines"
+COSTS_FILE, COSTS_WORDS = report.ROOT / "cli" / "bench" / "bench.c", "#define BATCH_US {}\n#define CLIENT_US {}\n"
+
 
 # -- The formula ---------------------------------------------------------------------------------
 
@@ -296,14 +300,11 @@ def main():
 
     def save():
         if options.write:
-            report.replace_section(report.RESULTS, "Before you buy machines",
-                                   describe(costs, compared))
+            report.replace_section(report.RESULTS, SECTION, describe(costs, compared))
 
     save()
     if options.write:
-        report.replace_figures(report.ROOT / "cli" / "bench.c",
-                               "#define BATCH_US {}\n#define CLIENT_US {}\n",
-                               f"{costs.batch * 1e6:.0f}", f"{costs.write * 1e6:.1f}")
+        report.replace_figures(COSTS_FILE, COSTS_WORDS, f"{costs.batch * 1e6:.0f}", f"{costs.write * 1e6:.1f}")
     refusal = netns.refusal()
     if refusal is not None:
         print(f"left out: the comparison with real clusters ({refusal})")
