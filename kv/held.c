@@ -96,7 +96,7 @@ static void write_parts(struct kv *held, const struct kv_op *release, const uint
                                       .size = (uint32_t)smaller(size - at, KV_HELD_PART_BYTES) };
         (void)find_part(held, release, (uint32_t)(at / KV_HELD_PART_BYTES), name, &found);
         kv_step(held, part.size);
-        op_write(held, &found.place, &part);
+        op_write(held, &found.position, &part);
     }
 }
 
@@ -112,7 +112,7 @@ static void remove_parts(struct kv *held, const struct kv_op *release, uint8_t *
         if (bytes != NULL)
             memcpy(bytes + at, found.item.value, found.item.value_size);
         at += found.item.value_size;
-        kv_remove_key(held, &found.place);
+        kv_remove_key(held, &found.position);
     }
 }
 

@@ -5,16 +5,16 @@
 /* Gets the item at `found->place`. Returns false if there is none or it is expired. */
 static bool look(const struct kv *kv, struct found *found)
 {
-    const struct place *place = &found->place;
+    const struct key_position *position = &found->position;
 
-    if (place->link != NULL) {
-        found->item = kv_item_at(kv, *place->link);
+    if (position->link != NULL) {
+        found->item = kv_item_at(kv, *position->link);
         if (found->item.expires_ms == 0 || found->item.expires_ms > kv->store->clock_ms)
             return true;
     }
     found->item = (struct kv_item){
-        .key = place->key,
-        .key_size = place->key_size,
+        .key = position->key,
+        .key_size = position->key_size,
         .value = (const uint8_t *)"",
     };
     return false;
@@ -23,18 +23,18 @@ static bool look(const struct kv *kv, struct found *found)
 bool op_find(const struct kv *kv, const struct kv_argument *key, struct found *found)
 {
     kv_step(kv, key->size);
-    found->place = kv_find_place(kv, key->bytes, key->size);
+    found->position = kv_find_position(kv, key->bytes, key->size);
     return look(kv, found);
 }
 
 bool op_find_key(const struct kv *kv, const struct kv_key *key, struct found *found)
 {
     kv_step(kv, key->size);
-    found->place = kv_find_key(kv, key);
+    found->position = kv_find_key(kv, key);
     return look(kv, found);
 }
 
-struct place op_first_place(const struct kv *kv, const struct op_context *ctx)
+struct key_position op_first_position(const struct kv *kv, const struct op_context *ctx)
 {
     struct kv_argument key = { 0 };
 
@@ -49,7 +49,7 @@ bool op_find_first(const struct kv *kv, const struct op_context *ctx, struct fou
         *found = *ctx->first;
         return found->item.version != 0;
     }
-    found->place = op_first_place(kv, ctx);
+    found->position = op_first_position(kv, ctx);
     return look(kv, found);
 }
 
@@ -111,23 +111,23 @@ bool op_may_stretch(const struct kv *kv, const struct op_context *ctx, uint64_t 
     return !op_is_too_long(ctx, size) && work_take(kv, ctx, written * WORK_BYTE);
 }
 
-void op_write(struct kv *kv, struct place *place, const struct content *content)
+void op_write(struct kv *kv, struct key_position *position, const struct content *content)
 {
     if (kv->store->observed != NULL)
-        observe_write(kv, place);
+        observe_write(kv, position);
     const struct kv_item item = {
-        .key = place->key,
+        .key = position->key,
         .value = content->value,
-        .key_size = place->key_size,
+        .key_size = position->key_size,
         .value_size = content->size,
         .version = ++kv->store->last_version,
         .expires_ms = content->expires_ms,
     };
-    kv_write_item(kv, place, &item);
+    kv_write_item(kv, position, &item);
 }
 
 /* Copies the value first, since items move when one is added, or gets or loses an expiry. */
-void op_write_copy(struct kv *kv, struct place *place, const struct kv_item *from,
+void op_write_copy(struct kv *kv, struct key_position *position, const struct kv_item *from,
                    uint64_t expires_ms)
 {
     uint8_t *value = op_scratch(kv, from->value_size);
@@ -135,25 +135,25 @@ void op_write_copy(struct kv *kv, struct place *place, const struct kv_item *fro
     struct kv_item item = *from;
 
     if (kv->store->observed != NULL)
-        observe_write(kv, place);
+        observe_write(kv, position);
     collection_hold(kv->items.pages, &collection);
     memcpy(value, from->value, from->value_size);
     kv_step(kv, from->value_size);
-    item.key = place->key;
-    item.key_size = place->key_size;
+    item.key = position->key;
+    item.key_size = position->key_size;
     item.value = value;
     item.version = ++kv->store->last_version;
     item.expires_ms = expires_ms;
     item.is_chunk_hashed = false;
-    kv_write_item(kv, place, &item);
+    kv_write_item(kv, position, &item);
     op_scratch_release(kv, value, from->value_size);
 }
 
-void op_remove(struct kv *kv, struct place *place)
+void op_remove(struct kv *kv, struct key_position *position)
 {
     if (kv->store->observed != NULL)
-        observe_removal(kv, place);
-    kv_remove_key(kv, place);
+        observe_removal(kv, position);
+    kv_remove_key(kv, position);
 }
 
 uint8_t *op_scratch(struct kv *kv, size_t size)
@@ -170,9 +170,9 @@ static void change_in_place(struct kv *kv, struct found *old, const struct item_
                             uint64_t expires_ms)
 {
     if (kv->store->observed != NULL)
-        observe_write(kv, &old->place);
+        observe_write(kv, &old->position);
     const struct kv_change change = { *value, ++kv->store->last_version, expires_ms };
-    kv_change_item(kv, &old->place, &change);
+    kv_change_item(kv, &old->position, &change);
 }
 
 uint32_t op_write_part(struct kv *kv, const struct op_context *ctx, struct found *old,
@@ -194,7 +194,7 @@ uint32_t op_write_part(struct kv *kv, const struct op_context *ctx, struct found
         memcpy(value + offset, bytes->bytes, bytes->size);
     kv_step(kv, size);
     const struct content content = { value, (uint32_t)size, old->item.expires_ms };
-    op_write(kv, &old->place, &content);
+    op_write(kv, &old->position, &content);
     op_scratch_release(kv, value, size);
     return (uint32_t)size;
 }
@@ -206,7 +206,7 @@ void op_write_expiry(struct kv *kv, struct found *found, uint64_t expires_ms)
     if (found->item.value_size > CHUNK_HASH_BYTES)
         change_in_place(kv, found, &same, expires_ms);
     else
-        op_write_copy(kv, &found->place, &found->item, expires_ms);
+        op_write_copy(kv, &found->position, &found->item, expires_ms);
 }
 
 struct range op_index_range(const struct kv_op *op, uint32_t count)

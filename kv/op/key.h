@@ -7,8 +7,8 @@
 
 /* The result of a look-up. Valid until the next write. */
 struct found {
-    struct place place;  /* set even if the key does not exist */
-    struct kv_item item; /* version 0 and no value if the key does not exist */
+    struct key_position position; /* set even if the key does not exist */
+    struct kv_item item;          /* version 0 and no value if the key does not exist */
 };
 bool op_find(const struct kv *kv, const struct kv_argument *key, struct found *found);
 /* op_find() for a key whose slot and hash may be known. */
@@ -17,7 +17,7 @@ bool op_find_key(const struct kv *kv, const struct kv_key *key, struct found *fo
  * check has made. */
 bool op_find_first(const struct kv *kv, const struct op_context *ctx, struct found *found);
 /* Locates the op's first key in its hash table, without reading its value. */
-struct place op_first_place(const struct kv *kv, const struct op_context *ctx);
+struct key_position op_first_position(const struct kv *kv, const struct op_context *ctx);
 
 /* The part of `total` bytes or bits between the op's two numbers; negative numbers count from the
  * end. `is_strict`: two negative numbers in the wrong order give an empty range, even before the
@@ -56,14 +56,14 @@ struct content {
     uint64_t expires_ms; /* 0: never */
 };
 /* Writes a string with a new version. */
-void op_write(struct kv *kv, struct place *place, const struct content *content);
+void op_write(struct kv *kv, struct key_position *position, const struct content *content);
 /* Writes a copy of the value of `from`, which may be in the store, with this expiry. */
-void op_write_copy(struct kv *kv, struct place *place, const struct kv_item *from,
+void op_write_copy(struct kv *kv, struct key_position *position, const struct kv_item *from,
                    uint64_t expires_ms);
 /* Changes a key's expiry, and keeps its value. */
 void op_write_expiry(struct kv *kv, struct found *found, uint64_t expires_ms);
 /* Removes the key, which exists. */
-void op_remove(struct kv *kv, struct place *place);
+void op_remove(struct kv *kv, struct key_position *position);
 
 /* Writes `bytes` at `offset` of the value that was found, padded with zeros up to there if it is
  * shorter. With KV_IN_PARTS, a long value is changed in place. Returns the new length. The caller

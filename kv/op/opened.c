@@ -22,7 +22,7 @@ void op_open(const struct kv *kv, const struct op_context *ctx, struct opened *o
 void op_open_key(const struct kv *kv, const struct op_context *ctx, const struct kv_argument *key,
                  struct opened *opened)
 {
-    const struct place *first = ctx->first != NULL ? &ctx->first->place : NULL;
+    const struct key_position *first = ctx->first != NULL ? &ctx->first->position : NULL;
     struct kv_key wanted = { key->bytes, key->size, .database = ctx->op->database };
 
     if (first != NULL && first->key == key->bytes && first->key_size == key->size) {
@@ -38,7 +38,7 @@ void op_begin_change(struct kv *kv, struct opened *opened)
     const bool is_expired = opened->found.item.version == 0; /* or missing */
 
     if (!opened->has_changed)
-        opened->old = kv_open_item(kv, &opened->found.place, is_expired);
+        opened->old = kv_open_item(kv, &opened->found.position, is_expired);
     opened->has_changed = true;
 }
 
@@ -61,13 +61,13 @@ void op_put_there(struct kv *kv, struct opened *opened, const struct lookup *loo
     collection_put_there(&opened->elements, lookup, element);
 }
 
-static struct kv_item item_of(struct kv *kv, const struct place *place,
+static struct kv_item item_of(struct kv *kv, const struct key_position *position,
                               const struct collection_value *value, uint64_t expires_ms)
 {
     return (struct kv_item){
-        .key = place->key,
+        .key = position->key,
         .value = value->bytes,
-        .key_size = place->key_size,
+        .key_size = position->key_size,
         .value_size = value->size,
         .version = ++kv->store->last_version,
         .expires_ms = expires_ms,
@@ -79,14 +79,14 @@ static struct kv_item item_of(struct kv *kv, const struct place *place,
 void op_end_change(struct kv *kv, struct opened *opened)
 {
     const struct collection_value value = collection_value(&opened->elements);
-    struct place *place = &opened->found.place;
+    struct key_position *position = &opened->found.position;
 
     if (!opened->has_changed)
         return;
     if (kv->store->observed != NULL)
-        observe_elements(kv, place, value.size == 0);
-    const struct kv_item item = item_of(kv, place, &value, opened->found.item.expires_ms);
-    kv_close_item(kv, place, value.size == 0 ? NULL : &item, opened->old);
+        observe_elements(kv, position, value.size == 0);
+    const struct kv_item item = item_of(kv, position, &value, opened->found.item.expires_ms);
+    kv_close_item(kv, position, value.size == 0 ? NULL : &item, opened->old);
 }
 
 void op_write_collection(struct kv *kv, const struct kv_argument *key,
@@ -98,11 +98,11 @@ void op_write_collection(struct kv *kv, const struct kv_argument *key,
     bool exists = op_find(kv, key, &old);
     if (value.size > 0) {
         if (kv->store->observed != NULL)
-            observe_write(kv, &old.place);
-        const struct kv_item item = item_of(kv, &old.place, &value, 0);
-        kv_write_item(kv, &old.place, &item);
+            observe_write(kv, &old.position);
+        const struct kv_item item = item_of(kv, &old.position, &value, 0);
+        kv_write_item(kv, &old.position, &item);
     } else if (exists) {
-        op_remove(kv, &old.place);
+        op_remove(kv, &old.position);
     }
 }
 

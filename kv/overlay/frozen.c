@@ -24,7 +24,7 @@ struct kv_frozen *kv_freeze(const struct kv *kv, const struct kv_op *op, uint64_
     allocator.keep = NULL;
     struct kv *own = kv_new_without_digests(&allocator, any_hash_key);
     struct kv *database = kv_database_of(own, op->database);
-    struct place place = kv_find_place(database, found.item.key, found.item.key_size);
+    struct key_position position = kv_find_position(database, found.item.key, found.item.key_size);
     const struct collection_value value = kv_collection_of(&found.item);
     database->items.pages = kv->items.pages;
     own->store->clock_ms = ctx.clock_ms;
@@ -32,10 +32,10 @@ struct kv_frozen *kv_freeze(const struct kv *kv, const struct kv_op *op, uint64_
     own->store->limits = store->limits;
     own->store->element_size_max = store->element_size_max;
     collection_hold(database->items.pages, &value);
-    kv_write_item(database, &place, &found.item);
+    kv_write_item(database, &position, &found.item);
 
     struct kv_frozen *frozen = allocator.alloc(allocator.context, sizeof *frozen);
-    *frozen = (struct kv_frozen){ own, op->database, place.slot };
+    *frozen = (struct kv_frozen){ own, op->database, position.slot };
     return frozen;
 }
 
@@ -62,7 +62,7 @@ bool kv_frozen_covers(const struct kv_frozen *frozen, const struct kv_op *op)
     for (uint32_t i = 0; kv_op_next(op, &offset, &argument); i++) {
         if (!kv_op_has_key_at(op, i))
             continue;
-        if (kv_find_place(database, argument.bytes, argument.size).link == NULL)
+        if (kv_find_position(database, argument.bytes, argument.size).link == NULL)
             return false;
         has_key = true;
     }

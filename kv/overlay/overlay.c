@@ -126,12 +126,12 @@ struct kv_overlay_bytes kv_overlay_bytes(const struct kv_overlay *overlay)
  * slot and hash, which are the same in both stores. */
 static void note_key(struct overlay_part *part, struct kv_key *key, bool is_new)
 {
-    struct place place = kv_find_key(part->own, key);
+    struct key_position position = kv_find_key(part->own, key);
     struct found found;
 
-    key->slot = place.slot;
-    key->hash = place.hash;
-    if (place.link != NULL)
+    key->slot = position.slot;
+    key->hash = position.hash;
+    if (position.link != NULL)
         return;
     bool is_there = is_new && !part->is_cleared && op_find_key(part->kv, key, &found);
     part->hidden += is_there;
@@ -145,8 +145,8 @@ static void note_key(struct overlay_part *part, struct kv_key *key, bool is_new)
         };
     const struct collection_value value = kv_collection_of(&found.item);
     collection_hold(part->own->items.pages, &value);
-    kv_write_item(part->own, &place, &found.item);
-    part->slots[place.slot / 64] |= UINT64_C(1) << place.slot % 64;
+    kv_write_item(part->own, &position, &found.item);
+    part->slots[position.slot / 64] |= UINT64_C(1) << position.slot % 64;
 }
 
 /* Returns the op with the slot and hash of its first key. */

@@ -33,7 +33,7 @@ static bool is_removed(const struct overlay_part *overlay, const struct kv_op *o
 
     if (op_find(overlay->own, &argument, &found))
         return !op_scans_type(op, found.item.type);
-    if (found.place.link != NULL || !op_find(overlay->kv, &argument, &found))
+    if (found.position.link != NULL || !op_find(overlay->kv, &argument, &found))
         return true;
     return found.item.expires_ms != 0 && found.item.expires_ms <= overlay->own->store->clock_ms;
 }

@@ -71,36 +71,36 @@ uint32_t kv_release_database(struct kv *kv, uint32_t blocks)
 
 /* Looks the key up, and sets `place->link`. A hash of 0 means that slot and hash are still to be
  * computed. */
-static void look_up(const struct kv *kv, struct place *place)
+static void look_up(const struct kv *kv, struct key_position *position)
 {
-    if (place->hash == 0) {
-        place->slot = kv_slot(place->key, place->key_size);
-        place->hash = siphash_bytes(&kv->items.key_hash, place->key, place->key_size);
+    if (position->hash == 0) {
+        position->slot = kv_slot(position->key, position->key_size);
+        position->hash = siphash_bytes(&kv->items.key_hash, position->key, position->key_size);
     }
-    place->link = NULL;
+    position->link = NULL;
     if (kv->slots != NULL)
-        place->link = table_find(&kv->slots[place->slot].table, &kv->items, place->hash, place->key,
-                                 place->key_size);
+        position->link = table_find(&kv->slots[position->slot].table, &kv->items, position->hash,
+                                    position->key, position->key_size);
 }
 
-struct place kv_find_place(const struct kv *kv, const uint8_t *key, size_t key_size)
+struct key_position kv_find_position(const struct kv *kv, const uint8_t *key, size_t key_size)
 {
     assert(key_size <= KV_KEY_SIZE_MAX);
-    struct place place = { .key = key, .key_size = (uint32_t)key_size };
-    look_up(kv, &place);
-    return place;
+    struct key_position position = { .key = key, .key_size = (uint32_t)key_size };
+    look_up(kv, &position);
+    return position;
 }
 
-struct place kv_find_key(const struct kv *kv, const struct kv_key *key)
+struct key_position kv_find_key(const struct kv *kv, const struct kv_key *key)
 {
-    struct place place = {
+    struct key_position position = {
         .key = key->bytes,
         .key_size = key->size,
         .slot = key->slot,
         .hash = key->hash,
     };
-    look_up(kv, &place);
-    return place;
+    look_up(kv, &position);
+    return position;
 }
 
 static uint64_t expires_ms_of(const struct kv *kv, const struct item_view *view)
@@ -165,15 +165,15 @@ static void note_moved(struct kv *kv, uint32_t old, uint32_t item)
 
 /* Removes an item from its hash table and the expiry heap, and frees it. The caller updates the
  * digests. */
-static void remove_item(struct kv *kv, struct place *place)
+static void remove_item(struct kv *kv, struct key_position *position)
 {
-    uint32_t item = *place->link;
+    uint32_t item = *position->link;
     struct item_view view;
     item_view(&kv->items, item, &view);
     if (view.expires)
         expiry_remove(&kv->expiry, &kv->items, view.heap_index);
-    table_remove(&kv->slots[place->slot].table, &kv->items, place->link);
-    place->link = NULL;
+    table_remove(&kv->slots[position->slot].table, &kv->items, position->link);
+    position->link = NULL;
     kv->keys--;
 
     uint32_t moved = item_drop(&kv->items, item);
@@ -193,25 +193,25 @@ static uint32_t put_item(struct kv *kv, const struct item_content *content, uint
     return item;
 }
 
-static void add_item(struct kv *kv, const struct place *place, const struct item_content *content,
-                     uint64_t expires_ms)
+static void add_item(struct kv *kv, const struct key_position *position,
+                     const struct item_content *content, uint64_t expires_ms)
 {
     uint32_t item = put_item(kv, content, expires_ms);
-    table_add(&kv->slots[place->slot].table, &kv->items, place->hash, item);
+    table_add(&kv->slots[position->slot].table, &kv->items, position->hash, item);
 }
 
-/* Replaces the item at `place`, in the same block if possible. */
-static void replace_item(struct kv *kv, struct place *place, const struct item_content *content,
-                         uint64_t expires_ms)
+/* Replaces the item at `position`, in the same block if possible. */
+static void replace_item(struct kv *kv, struct key_position *position,
+                         const struct item_content *content, uint64_t expires_ms)
 {
-    if (!item_rewrite(&kv->items, *place->link, content)) {
-        remove_item(kv, place);
-        add_item(kv, place, content, expires_ms);
+    if (!item_rewrite(&kv->items, *position->link, content)) {
+        remove_item(kv, position);
+        add_item(kv, position, content, expires_ms);
         return;
     }
     if (content->expires) {
         struct item_view view;
-        item_view(&kv->items, *place->link, &view);
+        item_view(&kv->items, *position->link, &view);
         expiry_change(&kv->expiry, &kv->items, view.heap_index, expires_ms);
     }
 }
@@ -236,13 +236,13 @@ struct written {
     uint64_t digest;
 };
 
-static struct written written_as(struct kv *kv, const struct place *place,
+static struct written written_as(struct kv *kv, const struct key_position *position,
                                  const struct kv_item *item)
 {
     assert(kv_item_is_valid(item));
     const uint64_t value_hash = hash_value(kv, item);
     const struct digest_item digest = {
-        .key_hash = place->hash,
+        .key_hash = position->hash,
         .value_hash = value_hash,
         .type = item->type,
         .key_size = item->key_size,
@@ -263,8 +263,8 @@ static struct written written_as(struct kv *kv, const struct place *place,
             .value = item->value,
             .key_size = item->key_size,
             .value_size = item->value_size,
-            .slot = place->slot,
-            .key_hash = place->hash,
+            .slot = position->slot,
+            .key_hash = position->hash,
             .value_hash = value_hash,
             .version = item->version,
             .type = item->type,
@@ -276,67 +276,69 @@ static struct written written_as(struct kv *kv, const struct place *place,
     };
 }
 
-uint64_t kv_open_item(struct kv *kv, const struct place *place, bool drops_value)
+uint64_t kv_open_item(struct kv *kv, const struct key_position *position, bool drops_value)
 {
-    if (place->link == NULL)
+    if (position->link == NULL)
         return 0;
     if (kv->saving.is_under_way)
-        kv_save_before_change(kv, place);
+        kv_save_before_change(kv, position);
     struct item_view view;
-    item_view(&kv->items, *place->link, &view);
+    item_view(&kv->items, *position->link, &view);
     if (view.is_large) {
         const struct collection_value value = { view.type, true, view.value, view.value_size };
         kv->pages_bytes -= collection_memory(kv->items.pages, &value);
     }
     if (drops_value)
-        item_drop_root(&kv->items, *place->link);
-    return stored_digest(kv, *place->link, &view, place->hash);
+        item_drop_root(&kv->items, *position->link);
+    return stored_digest(kv, *position->link, &view, position->hash);
 }
 
-static void close_item(struct kv *kv, struct place *place, const struct kv_item *item, uint64_t old)
+static void close_item(struct kv *kv, struct key_position *position, const struct kv_item *item,
+                       uint64_t old)
 {
-    const struct written new = written_as(kv, place, item);
+    const struct written new = written_as(kv, position, item);
 
     if (item->value_size >= MEMORY_STEP_BYTES)
         kv_step(kv, item->value_size);
-    kv->has_added = place->link == NULL;
-    if (place->link != NULL) {
-        replace_item(kv, place, &new.content, item->expires_ms);
+    kv->has_added = position->link == NULL;
+    if (position->link != NULL) {
+        replace_item(kv, position, &new.content, item->expires_ms);
     } else {
         kv_make_slots(kv);
-        add_item(kv, place, &new.content, item->expires_ms);
+        add_item(kv, position, &new.content, item->expires_ms);
     }
-    change_digest(kv, place->slot, old, new.digest);
+    change_digest(kv, position->slot, old, new.digest);
     if (item->is_large)
-        kv_note_stale(kv, place, item);
+        kv_note_stale(kv, position, item);
 }
 
-void kv_close_item(struct kv *kv, struct place *place, const struct kv_item *item, uint64_t old)
+void kv_close_item(struct kv *kv, struct key_position *position, const struct kv_item *item,
+                   uint64_t old)
 {
     if (item != NULL) {
-        close_item(kv, place, item, old);
-    } else if (place->link != NULL) {
-        remove_item(kv, place);
-        change_digest(kv, place->slot, old, 0);
+        close_item(kv, position, item, old);
+    } else if (position->link != NULL) {
+        remove_item(kv, position);
+        change_digest(kv, position->slot, old, 0);
     }
 }
 
-uint32_t kv_put_item(struct kv *kv, const struct place *place, const struct kv_item *item)
+uint32_t kv_put_item(struct kv *kv, const struct key_position *position, const struct kv_item *item)
 {
-    const struct written new = written_as(kv, place, item);
+    const struct written new = written_as(kv, position, item);
     kv_make_slots(kv);
-    kv->slots[place->slot].digest += new.digest;
+    kv->slots[position->slot].digest += new.digest;
     return put_item(kv, &new.content, item->expires_ms);
 }
 
-void kv_write_item(struct kv *kv, struct place *place, const struct kv_item *item)
+void kv_write_item(struct kv *kv, struct key_position *position, const struct kv_item *item)
 {
-    kv_close_item(kv, place, item, kv_open_item(kv, place, true));
+    kv_close_item(kv, position, item, kv_open_item(kv, position, true));
 }
 
-static void change_expiry(struct kv *kv, const struct place *place, uint64_t expires_ms)
+static void change_expiry(struct kv *kv, const struct key_position *position, uint64_t expires_ms)
 {
-    const uint32_t item = *place->link;
+    const uint32_t item = *position->link;
     struct item_view view;
 
     item_view(&kv->items, item, &view);
@@ -348,21 +350,22 @@ static void change_expiry(struct kv *kv, const struct place *place, uint64_t exp
         expiry_remove(&kv->expiry, &kv->items, view.heap_index);
     item_set_expires(&kv->items, item, expires_ms != 0);
     if (expires_ms != 0) {
-        const struct expiry_key key = { item, expires_ms, place->hash };
+        const struct expiry_key key = { item, expires_ms, position->hash };
         expiry_add(&kv->expiry, &kv->items, &key);
     }
 }
 
-void kv_change_item(struct kv *kv, struct place *place, const struct kv_change *change)
+void kv_change_item(struct kv *kv, struct key_position *position, const struct kv_change *change)
 {
-    uint64_t old = kv_open_item(kv, place, false);
+    uint64_t old = kv_open_item(kv, position, false);
     struct item_view view;
 
-    item_change(&kv->items, *place->link, &change->value);
-    item_set_version(&kv->items, *place->link, change->version);
-    change_expiry(kv, place, change->expires_ms);
-    item_view(&kv->items, *place->link, &view);
-    change_digest(kv, place->slot, old, stored_digest(kv, *place->link, &view, place->hash));
+    item_change(&kv->items, *position->link, &change->value);
+    item_set_version(&kv->items, *position->link, change->version);
+    change_expiry(kv, position, change->expires_ms);
+    item_view(&kv->items, *position->link, &view);
+    change_digest(kv, position->slot, old,
+                  stored_digest(kv, *position->link, &view, position->hash));
     kv->has_added = false;
     if (kv->store->value_size_max < change->value.value_size)
         kv->store->value_size_max = change->value.value_size;
@@ -377,9 +380,9 @@ uint64_t kv_expires_ms(uint64_t clock_ms, uint64_t ttl_ms)
     return clock_ms + ttl_ms;
 }
 
-void kv_remove_key(struct kv *kv, struct place *place)
+void kv_remove_key(struct kv *kv, struct key_position *position)
 {
-    kv_close_item(kv, place, NULL, kv_open_item(kv, place, true));
+    kv_close_item(kv, position, NULL, kv_open_item(kv, position, true));
 }
 
 void kv_remove_item(struct kv *kv, uint32_t item)
@@ -387,14 +390,14 @@ void kv_remove_item(struct kv *kv, uint32_t item)
     struct item_view view;
     item_view(&kv->items, item, &view);
     kv_step(kv, view.value_size / 8); /* freeing costs less than copying */
-    struct place place = {
+    struct key_position position = {
         .key = view.key,
         .key_size = view.key_size,
         .slot = item_slot(&kv->items, item),
         .hash = item_key_hash(&kv->items, item),
     };
-    place.link = table_link(&kv->slots[place.slot].table, &kv->items, place.hash, item);
-    kv_remove_key(kv, &place);
+    position.link = table_link(&kv->slots[position.slot].table, &kv->items, position.hash, item);
+    kv_remove_key(kv, &position);
 }
 
 struct kv_item kv_item_at(const struct kv *kv, uint32_t item)

@@ -94,16 +94,16 @@ static void add_arrival(struct kv *kv, const struct arrival *arrival)
 static void add_item(struct kv *kv, const struct kv_item *item)
 {
     struct kv *database = kv_database_of(kv, item->database);
-    const struct place place = {
+    const struct key_position position = {
         .key = item->key,
         .key_size = item->key_size,
         .slot = kv_slot(item->key, item->key_size),
         .hash = siphash_bytes(&database->items.key_hash, item->key, item->key_size),
     };
     const struct arrival arrival = {
-        .hash = place.hash,
-        .item = kv_put_item(database, &place, item),
-        .slot = (uint16_t)place.slot,
+        .hash = position.hash,
+        .item = kv_put_item(database, &position, item),
+        .slot = (uint16_t)position.slot,
         .database = (uint16_t)item->database,
     };
 

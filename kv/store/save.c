@@ -176,13 +176,13 @@ static void save_item(struct kv *kv, uint32_t handle)
         give(kv->store, &item);
 }
 
-void kv_save_before_change(struct kv *kv, const struct place *place)
+void kv_save_before_change(struct kv *kv, const struct key_position *position)
 {
     const struct saving *saving = &kv->saving;
-    bool is_passed = place->slot == saving->slot ? table_point(place->hash) < saving->cursor
-                                                 : place->slot < saving->slot;
+    bool is_passed = position->slot == saving->slot ? table_point(position->hash) < saving->cursor
+                                                    : position->slot < saving->slot;
     if (!is_passed)
-        save_item(kv, *place->link);
+        save_item(kv, *position->link);
 }
 
 static void visit(void *context, uint32_t item)

@@ -171,7 +171,7 @@ static inline uint64_t kv_pages_size(const struct kv *kv, const struct kv_item *
 struct kv *kv_new_without_digests(const struct kv_allocator *allocator, const uint8_t *hash_key);
 
 /* The result of looking up a key: its slot and hash, and its item if it exists. */
-struct place {
+struct key_position {
     const uint8_t *key;
     uint32_t key_size;
     uint32_t slot;
@@ -179,8 +179,8 @@ struct place {
     uint32_t *link; /* the link to the item in the slot's table; NULL: no such key */
 };
 
-struct place kv_find_place(const struct kv *kv, const uint8_t *key, size_t key_size);
-struct place kv_find_key(const struct kv *kv, const struct kv_key *key);
+struct key_position kv_find_position(const struct kv *kv, const uint8_t *key, size_t key_size);
+struct key_position kv_find_key(const struct kv *kv, const struct kv_key *key);
 
 /* Prefetches the next KV_PREFETCH_MAX buckets from `cursor` on, for a caller that scans the slots
  * in cursor order (kv/store/table.h). */
@@ -189,15 +189,16 @@ void kv_prefetch_line(const struct kv *kv, uint32_t slot, uint64_t cursor);
  * keys are about to be written: if the last write added a key, these probably do too. */
 void kv_prefetch_growth(const struct kv *kv, const struct kv_key *keys, uint32_t count);
 
-/* Sets the key at `place` to `item`, and updates digests and expiry. The caller counts versions.
+/* Sets the key at `position` to `item`, and updates digests and expiry. The caller counts versions.
  * The root of a large collection is the store's from then on; that of the old value is dropped. */
-void kv_write_item(struct kv *kv, struct place *place, const struct kv_item *item);
+void kv_write_item(struct kv *kv, struct key_position *position, const struct kv_item *item);
 /* kv_write_item() in two steps, for a caller that changes the old value in place. kv_open_item()
  * lets a snapshot in progress save the old item, and then either drops its root or hands it over to
  * the caller. It returns the item's digest, which kv_close_item() takes as `old`. A NULL `item`
  * removes the key. */
-uint64_t kv_open_item(struct kv *kv, const struct place *place, bool drops_value);
-void kv_close_item(struct kv *kv, struct place *place, const struct kv_item *item, uint64_t old);
+uint64_t kv_open_item(struct kv *kv, const struct key_position *position, bool drops_value);
+void kv_close_item(struct kv *kv, struct key_position *position, const struct kv_item *item,
+                   uint64_t old);
 
 /* Changes a part of a value that is longer than CHUNK_HASH_BYTES, and its version and expiry. The cost
  * is that of the change (item_change()). */
@@ -205,11 +206,12 @@ struct kv_change {
     struct item_change value;
     uint64_t version, expires_ms;
 };
-void kv_change_item(struct kv *kv, struct place *place, const struct kv_change *change);
+void kv_change_item(struct kv *kv, struct key_position *position, const struct kv_change *change);
 
 /* Creates an item for this key, and adds its digest to that of the slot. The caller adds the item
  * to the table, and the slot to the digest of all slots. Returns the item's handle. */
-uint32_t kv_put_item(struct kv *kv, const struct place *place, const struct kv_item *item);
+uint32_t kv_put_item(struct kv *kv, const struct key_position *position,
+                     const struct kv_item *item);
 
 /* Frees the loader's batch of items and its unfinished collection, if any, when loading ends or is
  * given up. */
@@ -225,7 +227,7 @@ uint32_t kv_release_database(struct kv *kv, uint32_t blocks);
 
 /* Call kv_note_stale() for each large collection that is written: it queues a sorted set whose
  * index has many stale entries. kv_sweep() checks `count` index entries of one queued set. */
-void kv_note_stale(struct kv *kv, const struct place *place, const struct kv_item *item);
+void kv_note_stale(struct kv *kv, const struct key_position *position, const struct kv_item *item);
 void kv_sweep(struct store *store, uint32_t count);
 
 /* Empties a database. If it has at most `*few` keys, they are removed one by one and subtracted from
@@ -243,7 +245,7 @@ uint32_t kv_held_slot(uint32_t database);
 void kv_clear_held(struct kv *kv);
 
 /* Removes a key, given the result of its look-up or its item's handle. */
-void kv_remove_key(struct kv *kv, struct place *place);
+void kv_remove_key(struct kv *kv, struct key_position *position);
 void kv_remove_item(struct kv *kv, uint32_t item);
 
 /* The expiry of a key that lives for `ttl_ms` from `clock_ms` on. A `ttl_ms` of 0 gives 0: it never
@@ -255,7 +257,7 @@ struct kv_item kv_item_at(const struct kv *kv, uint32_t item);
 
 /* Call it before an item is changed or removed. If the snapshot in progress has yet to reach the
  * item, it is saved now. */
-void kv_save_before_change(struct kv *kv, const struct place *place);
+void kv_save_before_change(struct kv *kv, const struct key_position *position);
 
 /* The database whose next key expires first, and when; on a tie, the one with the lower number.
  * NULL if no key has an expiry. */

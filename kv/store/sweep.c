@@ -17,7 +17,7 @@ static const struct stale_key *note_at(const struct store *store, uint32_t age)
     return array_at(&store->stale, store->stale.count - 1 - age);
 }
 
-void kv_note_stale(struct kv *kv, const struct place *place, const struct kv_item *item)
+void kv_note_stale(struct kv *kv, const struct key_position *position, const struct kv_item *item)
 {
     const struct collection_value value = kv_collection_of(item);
     struct store *store = kv->store;
@@ -26,10 +26,10 @@ void kv_note_stale(struct kv *kv, const struct place *place, const struct kv_ite
     if (is_overlay || !collection_is_wasteful(&value))
         return;
     for (uint32_t i = 0; i < store->stale.count && i < NOTES_COMPARED; i++)
-        if (note_at(store, i)->hash == place->hash)
+        if (note_at(store, i)->hash == position->hash)
             return;
     *(struct stale_key *)array_push(&store->stale, &store->memory) =
-        (struct stale_key){ place->hash, place->slot };
+        (struct stale_key){ position->hash, position->slot };
 }
 
 /* Sweeps `count` index entries if the item is a sorted set that needs it. Returns whether it

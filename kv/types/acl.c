@@ -181,7 +181,7 @@ static void acl_setuser(struct kv *kv, const struct op_context *ctx)
     if (refusal != NULL) {
         op_reply_error_text(ctx, refusal);
     } else {
-        op_write(users, &user.place, &(struct content){ .value = rules, .size = size });
+        op_write(users, &user.position, &(struct content){ .value = rules, .size = size });
         op_reply_plain(ctx, KV_REPLY_OK);
         notify_users(kv);
     }
@@ -241,7 +241,7 @@ static void store_default(struct kv *users)
     struct found user;
 
     (void)op_find(users, &name, &user);
-    op_write(users, &user.place, &(struct content){ .value = rules.bytes, .size = rules.size });
+    op_write(users, &user.position, &(struct content){ .value = rules.bytes, .size = rules.size });
 }
 
 static void acl_deluser(struct kv *kv, const struct op_context *ctx)
@@ -256,7 +256,7 @@ static void acl_deluser(struct kv *kv, const struct op_context *ctx)
     while (kv_op_next(ctx->op, &offset, &name)) {
         if (!op_find(users, &name, &user))
             continue;
-        op_remove(users, &user.place);
+        op_remove(users, &user.position);
         count++;
     }
     if (count > 0 && users->keys == 0 && (ctx->op->options & DELUSER_KEEP_DEFAULT) != 0)

@@ -172,9 +172,9 @@ static void change_in_place(struct target *target, const struct item_change *val
 {
     struct found *old = &target->old;
 
-    kv_change_item(target->kv, &old->place,
+    kv_change_item(target->kv, &old->position,
                    &(struct kv_change){ *value, target->version, old->item.expires_ms });
-    old->item = kv_item_at(target->kv, *old->place.link);
+    old->item = kv_item_at(target->kv, *old->position.link);
 }
 
 static void write_field(struct target *target, const struct kv_field *field, uint64_t number)
@@ -208,7 +208,7 @@ static void begin_change(const struct op_context *ctx, struct target *target)
         return;
     }
     if (kv->store->observed != NULL)
-        observe_write(kv, &target->old.place);
+        observe_write(kv, &target->old.position);
     target->version = ++kv->store->last_version;
     if (target->size > old_size)
         change_in_place(target,
@@ -248,7 +248,7 @@ static void bitfield(struct kv *kv, const struct op_context *ctx)
     }
     if (target.copy == NULL)
         return;
-    op_write(kv, &target.old.place,
+    op_write(kv, &target.old.position,
              &(struct content){ target.copy, target.size, target.old.item.expires_ms });
     op_scratch_release(kv, target.copy, size);
 }

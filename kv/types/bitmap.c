@@ -125,9 +125,9 @@ static void bitop(struct kv *kv, const struct op_context *ctx)
     const struct content content = { bits, (uint32_t)size, 0 };
     bool exists = op_find(kv, &to, &found);
     if (size > 0)
-        op_write(kv, &found.place, &content);
+        op_write(kv, &found.position, &content);
     else if (exists)
-        op_remove(kv, &found.place);
+        op_remove(kv, &found.position);
     op_scratch_release(kv, bits, size);
     op_reply_number(ctx, (int64_t)size);
 }

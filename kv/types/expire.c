@@ -19,7 +19,7 @@ OP_DEFINE(SET_UNIX_TIME, LEVEL(3), ACL(OP_WITHOUT_KEYS), .flags = OP_NOT_IN_SCRI
 static void change_expiry(struct kv *kv, struct found *found, uint64_t expires_ms)
 {
     if (expires_ms != 0 && expires_ms <= kv->store->clock_ms)
-        op_remove(kv, &found->place);
+        op_remove(kv, &found->position);
     else
         op_write_expiry(kv, found, expires_ms);
 }

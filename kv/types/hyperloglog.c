@@ -236,7 +236,7 @@ static bool store(struct kv *kv, const struct op_context *ctx, struct found *key
     if (op_is_too_long(ctx, hll->size) || !work_take(kv, ctx, (uint64_t)hll->size * WORK_BYTE))
         return false;
     hll->bytes[STALE_AT] |= 0x80;
-    op_write(kv, &key->place, &(struct content){ hll->bytes, hll->size, key->item.expires_ms });
+    op_write(kv, &key->position, &(struct content){ hll->bytes, hll->size, key->item.expires_ms });
     return true;
 }
 

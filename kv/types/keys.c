@@ -22,9 +22,9 @@ static bool may_copy(const struct kv *kv, const struct op_context *ctx, const st
 /* Gives the key `to` the value and expiry of `from`. */
 static void copy_key(struct kv *kv, const struct found *from, const struct kv_argument *to)
 {
-    struct place place = kv_find_place(kv, to->bytes, to->size);
+    struct key_position position = kv_find_position(kv, to->bytes, to->size);
 
-    op_write_copy(kv, &place, &from->item, from->item.expires_ms);
+    op_write_copy(kv, &position, &from->item, from->item.expires_ms);
 }
 
 static void rename_key(struct kv *kv, const struct op_context *ctx)
@@ -46,7 +46,7 @@ static void rename_key(struct kv *kv, const struct op_context *ctx)
             return;
         copy_key(kv, &old, &arguments[1]);
         (void)op_find(kv, &arguments[0], &old); /* the write may have moved the item */
-        op_remove(kv, &old.place);
+        op_remove(kv, &old.position);
     }
     if (op_has(ctx, RENAME_NX))
         op_reply_number(ctx, 1);
@@ -162,7 +162,7 @@ static void move(struct kv *kv, const struct op_context *ctx)
     if (is_allowed) {
         copy_key(to, &old, &arguments[1]);
         (void)op_find(kv, &arguments[0], &old); /* the items may have moved */
-        op_remove(kv, &old.place);
+        op_remove(kv, &old.position);
     }
     op_reply_number(ctx, is_allowed);
 }
@@ -220,7 +220,7 @@ static void del(struct kv *kv, const struct op_context *ctx)
             continue;
         if (op_has(ctx, DEL_GET))
             op_reply_value(ctx, &found.item);
-        op_remove(kv, &found.place);
+        op_remove(kv, &found.position);
         deleted++;
     }
     if (!op_has(ctx, DEL_GET))

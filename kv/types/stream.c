@@ -122,7 +122,7 @@ static void xadd(struct kv *kv, const struct op_context *ctx)
         stream_reply_id(ctx, &id);
         op_end_change(kv, &stream.opened);
         if (trimmed > 0)
-            observe_besides(kv, &stream.opened.found.place,
+            observe_besides(kv, &stream.opened.found.position,
                             (struct op_event){ KV_EVENT_STREAM, "xtrim" }, kv->store->last_version);
     }
     op_scratch_release(kv, bytes, 2 * size);
@@ -147,8 +147,8 @@ OP_DEFINE(XADD, LEVEL(4), ACL(OP_WRITES), .name = "xadd", .types = OP_TYPE_STREA
           .flags = OP_DENYOOM, .arguments = { .keys = 1, .values = 2, .repeat = 2 },
           .numbers = { OP_NATURAL, OP_NATURAL },
           .options = XTRIM_MAXLEN | XTRIM_ABOUT | XADD_NOMKSTREAM, .is_valid = xadd_is_valid,
-          .apply = xadd, .cost = xadd_cost, .work = { .once = 5120 }, .event = { KV_EVENT_STREAM, "xadd" },
-          .wakes = { .on = OP_ON_GROUP });
+          .apply = xadd, .cost = xadd_cost, .work = { .once = 5120 },
+          .event = { KV_EVENT_STREAM, "xadd" }, .wakes = { .on = OP_ON_GROUP });
 
 static void xtrim(struct kv *kv, const struct op_context *ctx)
 {
@@ -324,8 +324,8 @@ OP_DEFINE(XRANGE, LEVEL(4), ACL(OP_READS), .name = "xrange", .types = OP_TYPE_ST
 
 /* The ranks of the entries that XREAD returns from one stream, at most COUNT. `after` is an id of
  * 16 bytes, 1 byte for "+" (the last entry), or empty for "$" (none). */
-static struct range news(const struct op_context *ctx, const struct stream *stream,
-                         const struct kv_argument *after)
+static struct range unread(const struct op_context *ctx, const struct stream *stream,
+                           const struct kv_argument *after)
 {
     const uint32_t end = collection_count(&stream->opened.elements);
     const int64_t most = ctx->op->numbers[0];
@@ -365,28 +365,28 @@ static void reply_ids(const struct kv *kv, const struct op_context *ctx)
 
 /* How many entries XREAD returns from one stream; CHANGES_MISSING if the change feed has dropped
  * some of them. */
-static uint64_t count_news(const struct kv *kv, const struct op_context *ctx,
-                           const struct kv_argument *key, const struct kv_argument *after)
+static uint64_t count_unread(const struct kv *kv, const struct op_context *ctx,
+                             const struct kv_argument *key, const struct kv_argument *after)
 {
     struct stream stream;
 
     if (kv_is_changes(key))
-        return changes_count_news(kv, ctx, after);
+        return changes_count_after(kv, ctx, after);
     stream_open(kv, ctx, key, &stream);
-    return news(ctx, &stream, after).size;
+    return unread(ctx, &stream, after).size;
 }
 
-static void reply_news(const struct kv *kv, const struct op_context *ctx,
-                       const struct kv_argument *key, const struct kv_argument *after)
+static void reply_unread(const struct kv *kv, const struct op_context *ctx,
+                         const struct kv_argument *key, const struct kv_argument *after)
 {
     struct stream stream;
 
     if (kv_is_changes(key)) {
-        changes_reply_news(kv, ctx, after);
+        changes_reply_after(kv, ctx, after);
         return;
     }
     stream_open(kv, ctx, key, &stream);
-    stream_reply_entries(ctx, &stream, news(ctx, &stream, after));
+    stream_reply_entries(ctx, &stream, unread(ctx, &stream, after));
 }
 
 static void xread(const struct kv *kv, const struct op_context *ctx)
@@ -396,7 +396,7 @@ static void xread(const struct kv *kv, const struct op_context *ctx)
     size_t at = 0;
 
     while (kv_op_next(ctx->op, &at, &key) && kv_op_next(ctx->op, &at, &after)) {
-        const uint64_t count = count_news(kv, ctx, &key, &after);
+        const uint64_t count = count_unread(kv, ctx, &key, &after);
         if (kv_is_changes(&key) && count == CHANGES_MISSING) {
             changes_reply_missing(kv, ctx);
             return;
@@ -411,11 +411,11 @@ static void xread(const struct kv *kv, const struct op_context *ctx)
         return;
     op_reply(ctx, &(struct kv_reply){ KV_REPLY_STREAMS, .number = stream_count });
     for (at = 0; kv_op_next(ctx->op, &at, &key) && kv_op_next(ctx->op, &at, &after);) {
-        if (count_news(kv, ctx, &key, &after) == 0)
+        if (count_unread(kv, ctx, &key, &after) == 0)
             continue;
         op_reply(ctx, &(struct kv_reply){ KV_REPLY_STREAM, .number = 2 });
         op_reply_bytes(ctx, key.bytes, key.size);
-        reply_news(kv, ctx, &key, &after);
+        reply_unread(kv, ctx, &key, &after);
     }
 }
 
@@ -433,7 +433,7 @@ static void xread_cost(const struct estimate *estimate)
             continue;
         }
         stream_open(estimate->kv, &ctx, &key, &stream);
-        stream_cost_entries(estimate, &stream, news(&ctx, &stream, &after));
+        stream_cost_entries(estimate, &stream, unread(&ctx, &stream, &after));
     }
 }
 

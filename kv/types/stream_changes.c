@@ -53,7 +53,7 @@ static void reply_change(const struct op_context *ctx, const struct change *chan
 /* -- XREAD ------------------------------------------------------------------------------------- */
 
 /* The changes that one XREAD returns. */
-struct news {
+struct unread {
     struct change_feed_cursor from;
     uint32_t count;
     uint64_t reply_bytes;
@@ -61,14 +61,14 @@ struct news {
 
 /* Finds the changes for XREAD. `after` is an id of 16 bytes, 1 byte for the last change, or empty
  * for none. Returns false if the feed has dropped some of them. */
-static bool find_news(const struct kv *kv, const struct kv_argument *after, int64_t most,
-                      struct news *news)
+static bool find_unread(const struct kv *kv, const struct kv_argument *after, int64_t most,
+                        struct unread *unread)
 {
     const struct change_feed *changes = kv->store->changes;
     struct change_feed_cursor walk = { changes, changes->count, 0 };
     struct change change;
 
-    *news = (struct news){ .count = 0 };
+    *unread = (struct unread){ .count = 0 };
     if (after->size == 16) {
         const struct stream_id id = stream_read_id(after);
         if (!change_feed_from(changes, &(struct kv_change_id){ id.ms, id.seq }, &walk))
@@ -76,32 +76,32 @@ static bool find_news(const struct kv *kv, const struct kv_argument *after, int6
     } else if (after->size == 1) {
         change_feed_from_last(changes, &walk);
     }
-    news->from = walk;
-    while ((most == 0 || news->count < most) && news->reply_bytes < REPLY_BYTES_MAX &&
+    unread->from = walk;
+    while ((most == 0 || unread->count < most) && unread->reply_bytes < REPLY_BYTES_MAX &&
            change_feed_next(&walk, &change)) {
-        news->count++;
-        news->reply_bytes += CHANGE_REPLY_BYTES + change.event.key.size;
+        unread->count++;
+        unread->reply_bytes += CHANGE_REPLY_BYTES + change.event.key.size;
     }
     return true;
 }
 
-uint32_t changes_count_news(const struct kv *kv, const struct op_context *ctx,
-                            const struct kv_argument *after)
+uint32_t changes_count_after(const struct kv *kv, const struct op_context *ctx,
+                             const struct kv_argument *after)
 {
-    struct news news;
+    struct unread unread;
 
-    return find_news(kv, after, ctx->op->numbers[0], &news) ? news.count : CHANGES_MISSING;
+    return find_unread(kv, after, ctx->op->numbers[0], &unread) ? unread.count : CHANGES_MISSING;
 }
 
-void changes_reply_news(const struct kv *kv, const struct op_context *ctx,
-                        const struct kv_argument *after)
+void changes_reply_after(const struct kv *kv, const struct op_context *ctx,
+                         const struct kv_argument *after)
 {
     struct change change;
-    struct news news;
+    struct unread unread;
 
-    (void)find_news(kv, after, ctx->op->numbers[0], &news);
-    op_reply_array(ctx, news.count);
-    for (uint32_t i = 0; i < news.count && change_feed_next(&news.from, &change); i++)
+    (void)find_unread(kv, after, ctx->op->numbers[0], &unread);
+    op_reply_array(ctx, unread.count);
+    for (uint32_t i = 0; i < unread.count && change_feed_next(&unread.from, &change); i++)
         reply_change(ctx, &change);
 }
 
@@ -137,11 +137,12 @@ void changes_reply_missing(const struct kv *kv, const struct op_context *ctx)
 
 uint64_t changes_reply_bytes(const struct estimate *estimate, const struct kv_argument *after)
 {
-    struct news news;
+    struct unread unread;
 
     if (estimate->in_flight.memory_bytes > 0) /* writes in flight will add changes */
         return REPLY_BYTES_MAX + CHANGE_REPLY_BYTES + KV_KEY_SIZE_MAX;
-    return find_news(estimate->kv, after, estimate->op->numbers[0], &news) ? news.reply_bytes : 0;
+    return find_unread(estimate->kv, after, estimate->op->numbers[0], &unread) ? unread.reply_bytes
+                                                                               : 0;
 }
 
 /* -- XINFO STREAM ------------------------------------------------------------------------------ */

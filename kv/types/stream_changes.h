@@ -3,14 +3,14 @@
 
 #include "kv/types/stream_state.h"
 
-/* changes_count_news() says how many changes XREAD returns after this id, and changes_reply_news()
+/* changes_count_after() says how many changes XREAD returns after this id, and changes_reply_after()
  * replies with them. If the feed has dropped some, the count is CHANGES_MISSING, and
  * changes_reply_missing() sends the error. */
 #define CHANGES_MISSING UINT32_MAX
-uint32_t changes_count_news(const struct kv *kv, const struct op_context *ctx,
-                            const struct kv_argument *after);
-void changes_reply_news(const struct kv *kv, const struct op_context *ctx,
-                        const struct kv_argument *after);
+uint32_t changes_count_after(const struct kv *kv, const struct op_context *ctx,
+                             const struct kv_argument *after);
+void changes_reply_after(const struct kv *kv, const struct op_context *ctx,
+                         const struct kv_argument *after);
 void changes_reply_missing(const struct kv *kv, const struct op_context *ctx);
 struct stream_id changes_last(const struct kv *kv);
 void changes_reply_info(const struct kv *kv, const struct op_context *ctx);

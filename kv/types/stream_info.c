@@ -382,7 +382,7 @@ static void xinfo(const struct kv *kv, const struct op_context *ctx)
         break;
     case XINFO_UNREAD:
         if (group_find(&stream, &arguments[1], &group))
-            op_reply_number(ctx, group_news(&stream, &group));
+            op_reply_number(ctx, group_unread_count(&stream, &group));
         else
             op_reply_error(ctx, KV_NO_GROUP);
         break;

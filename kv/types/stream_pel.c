@@ -190,7 +190,7 @@ static uint64_t read_up_to_1(const struct stream *stream, const struct stream_id
     return from_first > 0 ? 0 : ever - count + (from_first == 0) + 1;
 }
 
-uint32_t group_news(const struct stream *stream, const struct group *group)
+uint32_t group_unread_count(const struct stream *stream, const struct group *group)
 {
     return collection_count(&stream->opened.elements) - stream_up_to_id(stream, &group->last);
 }
@@ -231,7 +231,7 @@ bool consumer_take(struct kv *kv, const struct op_context *ctx, struct stream *s
     const struct stream_name called = stream_name(STREAM_CALLED, &consumer->number, 1, NULL);
     stream_set_text(kv, stream, &called, name);
     consumer_set(kv, stream, group, name, consumer);
-    observe_besides(kv, &stream->opened.found.place,
+    observe_besides(kv, &stream->opened.found.position,
                     (struct op_event){ KV_EVENT_STREAM, "xgroup-createconsumer" },
                     kv->store->last_version + 1);
     return true;

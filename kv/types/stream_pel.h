@@ -72,7 +72,7 @@ bool pending_remove(struct kv *kv, struct stream *stream, const struct group *gr
 
 /* The number of entries that the group has not read. They stay the last elements of the stream,
  * whatever is added before them. */
-uint32_t group_news(const struct stream *stream, const struct group *group);
+uint32_t group_unread_count(const struct stream *stream, const struct group *group);
 /* Notes that the group has delivered its next entry, which has this id. */
 void group_note_read(const struct stream *stream, struct group *group, const struct stream_id *id);
 /* The group's lag, as XINFO reports it: how many entries it has not read. It is negative if

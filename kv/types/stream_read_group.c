@@ -12,7 +12,7 @@ struct reading {
     struct stream stream;
     struct group group;
     struct consumer consumer;
-    uint32_t news; /* entries that the group has not read */
+    uint32_t unread; /* entries that the group has not read */
 };
 
 /* Opens the next stream that XREADGROUP names. Returns false after the last. */
@@ -26,8 +26,9 @@ static bool next_reading(const struct kv *kv, const struct op_context *ctx, size
         return false;
     stream_open(kv, ctx, &reading->key, &reading->stream);
     *has_group = group_find(&reading->stream, &reading->group_name, &reading->group);
-    reading->news =
-        *has_group && reading->after.size == 0 ? group_news(&reading->stream, &reading->group) : 0;
+    reading->unread = *has_group && reading->after.size == 0
+                          ? group_unread_count(&reading->stream, &reading->group)
+                          : 0;
     return true;
 }
 
@@ -40,21 +41,21 @@ static uint32_t at_most(const struct op_context *ctx, uint64_t count)
 
 /* Without COUNT, XREADGROUP delivers at most so many new entries and bytes, and the next one
  * delivers more. These limits decide what an op in the log does, so they never change. */
-#define NEWS_MAX 1000u
-#define NEWS_BYTES_MAX (1u << 20)
+#define UNREAD_MAX 1000u
+#define UNREAD_BYTES_MAX (1u << 20)
 
 /* How many of the `count` new entries from rank `from` on XREADGROUP delivers. */
 static uint32_t given(const struct op_context *ctx, const struct stream *stream, uint32_t from,
                       uint32_t count)
 {
     uint32_t least = count > 0;
-    uint32_t most = count < NEWS_MAX ? count : NEWS_MAX;
+    uint32_t most = count < UNREAD_MAX ? count : UNREAD_MAX;
 
     if (ctx->op->numbers[0] > 0)
         return at_most(ctx, count);
     while (least < most) {
         const uint32_t middle = most - (most - least) / 2;
-        if (stream_bytes(stream, (struct range){ from, middle }) <= NEWS_BYTES_MAX)
+        if (stream_bytes(stream, (struct range){ from, middle }) <= UNREAD_BYTES_MAX)
             least = middle;
         else
             most = middle - 1;
@@ -62,18 +63,18 @@ static uint32_t given(const struct op_context *ctx, const struct stream *stream,
     return least;
 }
 
-static void reply_news(struct kv *kv, const struct op_context *ctx, struct reading *reading)
+static void reply_unread(struct kv *kv, const struct op_context *ctx, struct reading *reading)
 {
     const struct pending pending = { reading->consumer.number, stream_now(kv, ctx), 1 };
     struct stream *stream = &reading->stream;
-    const uint32_t news = reading->news;
+    const uint32_t unread = reading->unread;
     const uint32_t count =
-        given(ctx, stream, collection_count(&stream->opened.elements) - news, news);
+        given(ctx, stream, collection_count(&stream->opened.elements) - unread, unread);
     struct element entry;
 
     op_reply_array(ctx, count);
     for (uint32_t i = 0; i < count; i++) {
-        const uint32_t rank = collection_count(&stream->opened.elements) - news + i;
+        const uint32_t rank = collection_count(&stream->opened.elements) - unread + i;
         collection_at(&stream->opened.elements, rank, &entry);
         const struct stream_id id = stream_id_of(&entry);
         stream_reply_entry(ctx, stream, &(struct stream_names){ 0 }, &entry);
@@ -131,7 +132,7 @@ static void read_group(struct kv *kv, const struct op_context *ctx, struct readi
         if (reading->after.size > 0)
             reply_again(kv, ctx, reading);
         else
-            reply_news(kv, ctx, reading);
+            reply_unread(kv, ctx, reading);
     }
     consumer_set(kv, stream, &reading->group, &reading->consumer_name, &reading->consumer);
     op_end_change(kv, &stream->opened);
@@ -142,8 +143,8 @@ static uint64_t count_given(const struct op_context *ctx, const struct reading *
 {
     if (reading->after.size > 0)
         return at_most(ctx, part_of(&reading->stream, STREAM_PENDING, reading->group.number).size);
-    return ctx->op->numbers[0] == 0 && reading->news > NEWS_MAX ? NEWS_MAX
-                                                                : at_most(ctx, reading->news);
+    return ctx->op->numbers[0] == 0 && reading->unread > UNREAD_MAX ? UNREAD_MAX
+                                                                    : at_most(ctx, reading->unread);
 }
 
 /* The reply leaves out streams without new entries. If a stream is named twice, the second read
@@ -160,7 +161,7 @@ static void xreadgroup(struct kv *kv, const struct op_context *ctx)
 
     for (uint32_t i = 0; next_reading(kv, ctx, &at, &reading, &has_group); i++) {
         has_all = has_all && has_group;
-        are_sent[i] = has_group && (reading.after.size > 0 || reading.news > 0);
+        are_sent[i] = has_group && (reading.after.size > 0 || reading.unread > 0);
         stream_count += are_sent[i];
         entries += are_sent[i] ? count_given(ctx, &reading) : 0;
     }
@@ -439,14 +440,14 @@ static uint64_t reply_bytes_of_pending(const struct stream *stream, uint64_t fro
 
 /* The cost of reading new entries. Writes in flight may set the group back, or put another stream
  * at the key. */
-static void cost_news(const struct estimate *estimate, const struct op_context *ctx,
-                      const struct reading *reading, bool has_group)
+static void cost_unread(const struct estimate *estimate, const struct op_context *ctx,
+                        const struct reading *reading, bool has_group)
 {
     const struct stream *stream = &reading->stream;
     const uint32_t end = collection_count(&stream->opened.elements);
-    const uint32_t from = has_group ? end - reading->news : stream_first(stream);
+    const uint32_t from = has_group ? end - reading->unread : stream_first(stream);
     const bool may_read = has_group || estimate->in_flight.longest > 0;
-    const uint64_t most = ctx->op->numbers[0] > 0 ? (uint64_t)ctx->op->numbers[0] : NEWS_MAX;
+    const uint64_t most = ctx->op->numbers[0] > 0 ? (uint64_t)ctx->op->numbers[0] : UNREAD_MAX;
     uint64_t count = may_read ? given(ctx, stream, from, end - from) : 0;
 
     stream_cost_entries(estimate, stream, (struct range){ from, count });
@@ -479,10 +480,10 @@ static void cost_again(const struct estimate *estimate, const struct op_context 
     if (estimate->in_flight.pel_entries > 0) {
         const uint64_t end = collection_count(&stream->opened.elements);
         const uint64_t left = end - stream_up_to_id(stream, &after);
-        const uint64_t news = has_group ? group_news(stream, &reading->group) : left;
+        const uint64_t unread = has_group ? group_unread_count(stream, &reading->group) : left;
         more.size = at_most(
             ctx, estimate->in_flight.pel_entries < left ? estimate->in_flight.pel_entries : left);
-        more.from = end - (news < more.size ? more.size : news < left ? news : left);
+        more.from = end - (unread < more.size ? more.size : unread < left ? unread : left);
     }
     stream_cost_entries(estimate, stream, more);
     estimate->cost->reply_bytes += reply_bytes;
@@ -504,7 +505,7 @@ static void xreadgroup_cost(const struct estimate *estimate)
         if (reading.after.size > 0)
             cost_again(estimate, &ctx, &reading, has_group);
         else
-            cost_news(estimate, &ctx, &reading, has_group);
+            cost_unread(estimate, &ctx, &reading, has_group);
     }
 }
 
@@ -572,7 +573,7 @@ static bool xreadgroup_is_valid(const struct kv_op *op)
                                  STREAM_GROUP_NAME);
 }
 
-/* XREADGROUP (key id group consumer)…; COUNT (0: up to NEWS_MAX new entries, or the whole PEL) ->
+/* XREADGROUP (key id group consumer)…; COUNT (0: up to UNREAD_MAX new entries, or the whole PEL) ->
  * as XREAD. An empty id stands for ">": entries that the group has not read. Otherwise the reply
  * has the consumer's PEL after the id, with null for entries that were deleted. */
 OP_DEFINE(XREADGROUP, LEVEL(4), ACL(OP_READS), .name = "xreadgroup", .types = OP_TYPE_STREAM,

@@ -6,11 +6,11 @@
 
 /* -- Writing whole values ---------------------------------------------------------------------- */
 
-static void write_argument(struct kv *kv, struct place *place, const struct kv_argument *value,
-                           uint64_t expires_ms)
+static void write_argument(struct kv *kv, struct key_position *position,
+                           const struct kv_argument *value, uint64_t expires_ms)
 {
     const struct content content = { value->bytes, value->size, expires_ms };
-    op_write(kv, place, &content);
+    op_write(kv, position, &content);
 }
 
 static void set(struct kv *kv, const struct op_context *ctx)
@@ -24,7 +24,7 @@ static void set(struct kv *kv, const struct op_context *ctx)
         return;
     bool is_plain = !op_has(ctx, SET_NX | SET_XX | SET_GET | SET_KEEPTTL);
     if (is_plain) /* the old value does not matter */
-        old.place = op_first_place(kv, ctx);
+        old.position = op_first_position(kv, ctx);
     bool exists = !is_plain && op_find_first(kv, ctx, &old);
     bool is_refused = exists ? op_has(ctx, SET_NX) : op_has(ctx, SET_XX);
     if (exists && op_has(ctx, SET_GET))
@@ -35,7 +35,7 @@ static void set(struct kv *kv, const struct op_context *ctx)
         return;
     if (exists && op_has(ctx, SET_KEEPTTL))
         expires_ms = old.item.expires_ms;
-    write_argument(kv, &old.place, &arguments[1], expires_ms);
+    write_argument(kv, &old.position, &arguments[1], expires_ms);
     if (!op_has(ctx, SET_GET))
         op_reply(ctx, &(struct kv_reply){ .type = KV_REPLY_OK,
                                           .number = (int64_t)kv->store->last_version });
@@ -92,7 +92,7 @@ static void cas(struct kv *kv, const struct op_context *ctx)
         op_reply(ctx, &reply);
         return;
     }
-    write_argument(kv, &old.place, &arguments[1], expires_ms);
+    write_argument(kv, &old.position, &arguments[1], expires_ms);
     op_reply(ctx, &(struct kv_reply){ .type = KV_REPLY_NUMBER,
                                       .form = KV_FORM_VERSION,
                                       .number = (int64_t)kv->store->last_version });
@@ -142,8 +142,8 @@ static void mset(struct kv *kv, const struct op_context *ctx)
     }
     while (op_next_key(kv, ctx->op, 2, &keys, &key) && kv_op_next(ctx->op, &keys.offset, &value)) {
         kv_step(kv, key.size);
-        struct place place = kv_find_place(kv, key.bytes, key.size);
-        write_argument(kv, &place, &value, 0);
+        struct key_position position = kv_find_position(kv, key.bytes, key.size);
+        write_argument(kv, &position, &value, 0);
     }
     if (op_has(ctx, MSET_NX))
         op_reply_number(ctx, 1);
@@ -318,7 +318,7 @@ static void write_sum(struct kv *kv, struct found *old, const struct sum *sum)
 {
     const struct content content = { sum->text.bytes, sum->text.size, old->item.expires_ms };
 
-    op_write(kv, &old->place, &content);
+    op_write(kv, &old->position, &content);
 }
 
 static void incrby(struct kv *kv, const struct op_context *ctx)

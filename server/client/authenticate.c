@@ -216,7 +216,7 @@ void client_begin_login(struct client *client)
 struct login {
     const struct acl *acl;
     uint32_t proof;
-    uint64_t answer_ns; /* when to answer; 0: at once */
+    uint64_t reply_ns; /* when to answer; 0: at once */
 };
 
 /* Checks a password. One from PasswordFile is accepted whatever the users are, so that operators
@@ -250,14 +250,14 @@ static enum password_verdict judge(struct clients *clients, const char *from,
     uint64_t turn_ns = find_turn(source, clients->now_ns);
     uint64_t last_ns = clients->now_ns + WAITS_NS;
     if (turn_ns > last_ns && !source->knows_one) {
-        login->answer_ns = source->quiet_ns;
+        login->reply_ns = source->quiet_ns;
         return PASSWORD_UNREAD;
     }
     if (turn_ns > last_ns)
         turn_ns = last_ns;
     if (accept(clients, user, password, login)) {
         if (source->quiet_ns > clients->now_ns && !source->knows_one)
-            login->answer_ns = turn_ns;
+            login->reply_ns = turn_ns;
         source->guesses = 0;
         source->quiet_ns = 0;
         source->knows_one = true;
@@ -268,7 +268,7 @@ static enum password_verdict judge(struct clients *clients, const char *from,
     source->quiet_ns = turn_ns;
     if (source->guesses < WAIT_DOUBLED_MAX)
         source->guesses++;
-    login->answer_ns = turn_ns;
+    login->reply_ns = turn_ns;
     return PASSWORD_WRONG;
 }
 
@@ -286,8 +286,8 @@ enum password_verdict client_authenticate(struct client *client, const struct kv
     }
     const enum password_verdict verdict =
         judge(client->clients, client_name(client, name), user, password, &login);
-    if (login.answer_ns != 0)
-        delay(client, login.answer_ns);
+    if (login.reply_ns != 0)
+        delay(client, login.reply_ns);
     if (verdict == PASSWORD_WRONG)
         acl_log_add(client, "auth", &(struct kv_argument){ (const uint8_t *)"AUTH", 4 }, user);
     if (verdict == PASSWORD_RIGHT) { /* after a wrong password, an earlier login stays valid */
@@ -306,7 +306,7 @@ enum clients_admission clients_admit(struct clients *clients, struct clients_vis
     const struct kv_argument *user = visitor->user;
     struct login login;
 
-    visitor->answer_ns = 0;
+    visitor->reply_ns = 0;
     if (is_open_to(clients, visitor->tls) && acl_may_monitor(clients->users.fallback))
         return CLIENTS_ADMITTED;
     if (certified != NULL && acl_may_monitor(certified))
@@ -317,7 +317,7 @@ enum clients_admission clients_admit(struct clients *clients, struct clients_vis
         user = &default_name;
     const enum password_verdict verdict =
         judge(clients, visitor->from, user, visitor->password, &login);
-    visitor->answer_ns = login.answer_ns;
+    visitor->reply_ns = login.reply_ns;
     if (verdict != PASSWORD_RIGHT)
         return verdict == PASSWORD_WRONG ? CLIENTS_REFUSED : CLIENTS_UNREAD;
     return acl_may_monitor(login.acl) ? CLIENTS_ADMITTED : CLIENTS_FORBIDDEN;

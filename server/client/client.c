@@ -46,7 +46,7 @@ _Static_assert(REQUEST_HOST_SIZE_MAX == OS_HOST_MAX - 1, "a request names any ho
 /* Descriptors that are reserved for the rest of the node; if there are few, half of all. It needs
  * at most:
  *
- *     33  connections to LogPort that are not identified yet (PEERS_STRANGERS_MAX), and its
+ *     33  connections to LogPort that are not identified yet (PEERS_UNAUTHENTICATED_MAX), and its
  *         listener
  *     84  connection attempts to other nodes (PEERS_PLACES times REACH_CALLS_MAX); an open link
  *         has one, and another for the snapshot that is sent on it

@@ -35,7 +35,7 @@ struct tls;
 struct tls_context;
 
 enum client_verdict {
-    CLIENT_ANSWERED,  /* client_answer() was called, or no reply is needed */
+    CLIENT_REPLIED,   /* client_reply() was called, or no reply is needed */
     CLIENT_PENDING,   /* client_complete() will be called, exactly once */
     CLIENT_ALONE,     /* like PENDING; no other request is offered until it completes */
     CLIENT_LATER,     /* offer it again when all earlier requests are completed */
@@ -172,7 +172,7 @@ struct kv_event;
 void clients_notify_keyspace_event(struct clients *clients, const struct kv_event *event);
 bool clients_want_events(const struct clients *clients);
 /* Replaces the reply to PUBLISH (KV_FORM_SUBSCRIBERS) by the number of subscribers at this node. */
-void clients_count_subscribers(const struct clients *clients, struct kv_reply *answer);
+void clients_count_subscribers(const struct clients *clients, struct kv_reply *element);
 /* Adds the subscribers at this node. Ignores names that do not fit in `size`. */
 void clients_add_subscriber_counts(const struct clients *clients, struct subscriber_counts *counts);
 /* Closes all connections that have subscriptions, because they would miss messages. */
@@ -188,7 +188,7 @@ bool clients_are_open(const struct clients *clients);
 bool clients_is_default_open(const struct clients *clients);
 /* Whether a user still has the permissions of this ACL hash (auth/acl.h). Sets `acl` to them. */
 struct acl;
-bool clients_have_acl(const struct clients *clients, uint64_t mark, const struct acl **rights);
+bool clients_have_acl(const struct clients *clients, uint64_t mark, const struct acl **acl);
 
 /* Checks whether a client of the admin port may read facts about this node: it may if its user can
  * run INFO, or operator commands. Wrong passwords are counted, logged and answered late, together
@@ -197,7 +197,7 @@ struct clients_visitor {
     const char *from;      /* "10.0.0.1:40001", and a name for the log */
     const struct tls *tls; /* its certificate may name the user; NULL: not encrypted */
     const struct kv_argument *user, *password; /* NULL: none was sent */
-    uint64_t answer_ns;                        /* result: when to reply; 0: at once */
+    uint64_t reply_ns;                         /* result: when to reply; 0: at once */
 };
 enum clients_admission {
     CLIENTS_ADMITTED,
@@ -241,7 +241,7 @@ uint32_t client_outstanding(const struct client *client);
  * large request is that later than now. */
 uint64_t client_held_until_ns(const struct client *client);
 /* Answers the current request, from within on_request(). */
-void client_answer(struct client *client, const struct request *request, const struct reply *reply);
+void client_reply(struct client *client, const struct request *request, const struct reply *reply);
 /* Answers the oldest pending request. `noreply`: the request wants no reply. If the connection is
  * closed, the client is freed with its last pending request. */
 void client_complete(struct client *client, bool noreply, const struct reply *reply);
@@ -258,7 +258,7 @@ bool client_can_get(const struct client *client, uint64_t size);
 /* Whether the connection is closed, so that no reply arrives. */
 bool client_is_gone(const struct client *client);
 /* To send a reply element by element, pass the elements to this listener, then call
- * client_complete(), or client_answer() for the current request, with a NULL reply. Values must
+ * client_complete(), or client_reply() for the current request, with a NULL reply. Values must
  * stay valid until then. If the elements are not exactly one complete reply, the connection is
  * closed. */
 struct kv_listener client_listener(struct client *client);
@@ -271,7 +271,7 @@ void client_note_refused(const struct client *client, const struct kv_argument *
 void client_note_limit(const struct client *client, const struct kv_op *op, const char *error);
 
 /* Adds an entry to ACL LOG for a command that a script of this client has called. */
-void acl_log_add_script(const struct client *client, const struct acl *rights, const char *reason,
+void acl_log_add_script(const struct client *client, const struct acl *acl, const char *reason,
                         const struct kv_argument *object);
 /* The ACL hash that the client's requests carry (auth/acl.h). */
 uint64_t client_acl_hash(const struct client *client);

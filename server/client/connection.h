@@ -18,7 +18,7 @@
  * A connection that is closed with requests pending stays on `all`, only to count them, until the
  * last one is completed.
  *
- * client_answer() and client_complete() never close a connection, since the owner may call them
+ * client_reply() and client_complete() never close a connection, since the owner may call them
  * while that connection is being parsed. They mark it as closing, and clients_flush() closes it. */
 #pragma once
 
@@ -316,7 +316,7 @@ enum step input_offer(struct client *client, const struct request *request);
 enum step input_ask(struct client *client, const struct request *request);
 /* Whether this layer may answer the request itself now. If false, requests are pending that it must
  * not overtake, and it is offered again later. */
-bool input_may_answer(struct client *client);
+bool input_may_reply(struct client *client);
 
 /* Receives and parses within `budget`, and subtracts what it has used. Returns what the connection
  * waits for: STEP_WAITS, STEP_NEXT_TURN, STEP_STARVES, STEP_HELD or STEP_QUEUED. */

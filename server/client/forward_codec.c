@@ -110,19 +110,19 @@ void forward_codec_encode_element(const struct forward_codec_element *element, u
                                   struct kv_reply *bytes)
 {
     const struct reply *reply = &element->reply;
-    const struct kv_reply *answer = &element->answer;
+    const struct kv_reply *content = &element->content;
     bool is_reply = element->kind == FORWARD_CODEC_REPLY;
 
-    *bytes = *answer;
+    *bytes = *content;
     if (reply->text != NULL)
         *bytes = (struct kv_reply){ .bytes = (const uint8_t *)reply->text,
                                     .size = (uint32_t)strlen(reply->text) + 1 };
     head[0] = (uint8_t)element->kind;
-    head[1] = (uint8_t)(is_reply ? (int)reply->type : (int)answer->type);
-    head[2] = (uint8_t)(is_reply ? (int)reply->error : (int)answer->error);
-    head[3] = is_reply ? 0 : (uint8_t)answer->form;
+    head[1] = (uint8_t)(is_reply ? (int)reply->type : (int)content->type);
+    head[2] = (uint8_t)(is_reply ? (int)reply->error : (int)content->error);
+    head[3] = is_reply ? 0 : (uint8_t)content->form;
     store_u32(head + 4, bytes->size);
-    store_u64(head + 8, is_reply ? reply->version : (uint64_t)answer->number);
+    store_u64(head + 8, is_reply ? reply->version : (uint64_t)content->number);
     store_u64(head + 16, 0);
 }
 
@@ -156,7 +156,7 @@ enum forward_codec_status forward_codec_decode_element(const uint8_t *bytes, siz
     element->kind = (enum forward_codec_kind)bytes[0];
     if (element->kind == FORWARD_CODEC_REPLY)
         return read_reply(bytes, more, element) ? FORWARD_CODEC_WHOLE : FORWARD_CODEC_BROKEN;
-    element->answer = (struct kv_reply){
+    element->content = (struct kv_reply){
         .type = (enum kv_reply_type)bytes[1],
         .error = (enum kv_error)bytes[2],
         .form = bytes[3] <= KV_FORM_SUBSCRIBERS ? (enum kv_form)bytes[3] : KV_FORM_PLAIN,
@@ -165,6 +165,6 @@ enum forward_codec_status forward_codec_decode_element(const uint8_t *bytes, siz
         .size = more,
     };
     bool is_known =
-        element->answer.type <= KV_REPLY_STREAM && element->answer.error < KV_ERROR_COUNT;
+        element->content.type <= KV_REPLY_STREAM && element->content.error < KV_ERROR_COUNT;
     return is_known ? FORWARD_CODEC_WHOLE : FORWARD_CODEC_BROKEN;
 }

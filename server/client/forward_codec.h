@@ -50,17 +50,17 @@ enum forward_codec_status forward_codec_decode_request(const uint8_t *bytes, siz
 void forward_codec_read_request(const uint8_t *bytes, struct request *request);
 
 enum forward_codec_kind {
-    FORWARD_CODEC_ELEMENT, /* one element, in `answer`; more follow */
+    FORWARD_CODEC_ELEMENT, /* one element, in `content`; more follow */
     FORWARD_CODEC_END,     /* the reply is complete */
     FORWARD_CODEC_REPLY,   /* the whole reply is `reply`, an error */
-    /* No reply: a long script refuses writes, and the leader takes only the first `answer.number`
+    /* No reply: a long script refuses writes, and the leader takes only the first `content.number`
      * requests of this channel. */
     FORWARD_CODEC_BUSY,
 };
 
 struct forward_codec_element {
     enum forward_codec_kind kind;
-    struct kv_reply answer;
+    struct kv_reply content;
     struct reply reply;
 };
 

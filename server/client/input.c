@@ -108,7 +108,7 @@ static enum step ask_for_password(struct client *client, const struct request *r
 
     const struct kv_argument name = { (const uint8_t *)request->name, request->name_size };
 
-    if (!input_may_answer(client))
+    if (!input_may_reply(client))
         return STEP_WAITS;
     client_put_reply(
         client, request->type != REQUEST_AUTH
@@ -122,9 +122,9 @@ static enum step ask_for_password(struct client *client, const struct request *r
 static enum step refuse(struct client *client, const struct request *request,
                         const struct reply *refusal)
 {
-    if (!input_may_answer(client))
+    if (!input_may_reply(client))
         return STEP_WAITS;
-    client_answer(client, request, refusal);
+    client_reply(client, request, refusal);
     return STEP_DONE;
 }
 
@@ -133,7 +133,7 @@ static enum step hand_over(struct client *client, const struct request *request,
     struct clients *clients = client->clients;
 
     switch (clients->owner.on_request(clients->owner.context, client, request)) {
-    case CLIENT_ANSWERED:
+    case CLIENT_REPLIED:
         clients->has_read_much = cost >= CLIENT_READS_AT_ONCE_BYTES / 2;
         break;
     case CLIENT_PENDING:
@@ -210,7 +210,7 @@ static enum step offer(struct client *client, struct request *request)
     struct reply refusal = { .type = REPLY_ERROR, .error = REPLY_REFUSED, .text = why };
     enum step step;
 
-    if (why != NULL && input_may_answer(client))
+    if (why != NULL && input_may_reply(client))
         acl_log_add(client, acl_denial_reason(why), &denied, NULL);
     if (why != NULL || !retries_allow(client, request, &refusal))
         return refuse(client, request, &refusal);
@@ -258,14 +258,14 @@ enum step input_offer(struct client *client, const struct request *request)
     return offer(client, &offered);
 }
 
-bool input_may_answer(struct client *client)
+bool input_may_reply(struct client *client)
 {
     client->waits_for_all = client->outstanding > 0;
     return !client->waits_for_all;
 }
 
 /* Answers a request that cannot be parsed. */
-static enum step answer_error(struct client *client, const struct text_parsed *parsed)
+static enum step reply_to_malformed(struct client *client, const struct text_parsed *parsed)
 {
     client->clients->stats.malformed++;
     if (!parsed->silent) {
@@ -303,13 +303,13 @@ static enum step parse_text(struct client *client, const uint8_t *bytes, size_t 
     case TEXT_ERROR:
     case TEXT_SWALLOW:
     case TEXT_FATAL:
-        if (!input_may_answer(client))
+        if (!input_may_reply(client))
             return STEP_WAITS;
         if (parsed.status == TEXT_QUIT) {
             client_end(client);
             return STEP_ENDS;
         }
-        step = answer_error(client, &parsed);
+        step = reply_to_malformed(client, &parsed);
         break;
     }
     if (step == STEP_DONE || step == STEP_ENDS)
@@ -607,7 +607,7 @@ static enum step receive_in_place(struct client *client, struct input_budget *bu
 /* Answers a request that will never be complete: the client learns what was missing. If the rest of
  * the request was to be skipped, it is already answered. In a forward channel, the other node sends the
  * request to the next leader. */
-static void answer_unfinished(struct client *client)
+static void reply_to_unfinished(struct client *client)
 {
     uint32_t limit_ms = client->clients->limits.request_timeout_ms;
     char missing[TEXT_MISSING_MAX], text[TEXT_MISSING_MAX + 64];
@@ -643,7 +643,7 @@ static enum step end_if_at_end(struct client *client)
         client->waits_for_all = client->is_cut_off = true;
         return STEP_WAITS;
     }
-    answer_unfinished(client);
+    reply_to_unfinished(client);
     input_release(client);
     client_end(client);
     return STEP_ENDS;

@@ -152,7 +152,7 @@ void client_refuse_more_as_busy(struct client *client)
 {
     const struct forward_codec_element busy = {
         .kind = FORWARD_CODEC_BUSY,
-        .answer.number = (int64_t)client_channel_taken(client),
+        .content.number = (int64_t)client_channel_taken(client),
     };
 
     if (!client->is_ending)
@@ -162,7 +162,7 @@ void client_refuse_more_as_busy(struct client *client)
 
 /* A client matches replies to requests by their order alone. After one that is missing, cut short
  * or sent twice, it would take each for that of another request. */
-static void close_unanswered(struct client *client)
+static void close_without_reply(struct client *client)
 {
     client_close_later(client, "a request has no whole answer: please report this bug", NULL);
 }
@@ -180,12 +180,12 @@ static void end_elements(struct client *client, bool noreply)
         client_put_reply(client, &reply);
     } else if (client->session != NULL) {
         if (!session_end_reply(client, noreply))
-            close_unanswered(client);
+            close_without_reply(client);
     } else if (client_is_forwarded(client)) {
         put_element(client, &(struct forward_codec_element){ .kind = FORWARD_CODEC_END });
         client_queue_flush(client);
     } else if (!noreply) {
-        close_unanswered(client);
+        close_without_reply(client);
     }
 }
 
@@ -197,7 +197,7 @@ static void end_reply(struct client *client, bool noreply, const struct reply *r
     else if (reply == NULL)
         end_elements(client, noreply);
     else if (session_facts(client->session).is_in_reply)
-        close_unanswered(client);
+        close_without_reply(client);
     else if (!noreply)
         client_put_reply(client, reply);
 }
@@ -236,17 +236,17 @@ bool client_can_get(const struct client *client, uint64_t size)
 
 /* Collects all elements of a reply before it is sent. A reply of the text protocol begins with
  * facts that may come last. */
-static void collect(void *context, const struct kv_reply *answer)
+static void collect(void *context, const struct kv_reply *element)
 {
     struct client *client = context;
     struct clients *clients = client->clients;
 
     if (client->is_open && !client->is_closing && clients->element_count < TEXT_ELEMENTS_MAX)
         clients->elements[clients->element_count++] =
-            client_can_get(client, answer->size) ? *answer : too_large;
+            client_can_get(client, element->size) ? *element : too_large;
 }
 
-static void on_element(void *context, const struct kv_reply *answer)
+static void on_element(void *context, const struct kv_reply *element)
 {
     struct client *client = context;
 
@@ -254,14 +254,14 @@ static void on_element(void *context, const struct kv_reply *answer)
         steps_add(&client->clients->owner.steps); /* millions more may follow */
         return;
     }
-    if (!client_can_get(client, answer->size))
-        answer = &too_large;
+    if (!client_can_get(client, element->size))
+        element = &too_large;
     if (client_is_forwarded(client)) {
         put_element(client, &(struct forward_codec_element){ .kind = FORWARD_CODEC_ELEMENT,
-                                                             .answer = *answer });
+                                                             .content = *element });
         return;
     }
-    session_put_element(client, answer);
+    session_put_element(client, element);
 }
 
 struct kv_listener client_listener(struct client *client)
@@ -271,7 +271,7 @@ struct kv_listener client_listener(struct client *client)
     return (struct kv_listener){ .on_reply = is_text ? collect : on_element, .context = client };
 }
 
-void client_answer(struct client *client, const struct request *request, const struct reply *reply)
+void client_reply(struct client *client, const struct request *request, const struct reply *reply)
 {
     assert(client->is_open && client->outstanding == 0); /* or it would overtake others */
     end_reply(client, request->noreply, reply);

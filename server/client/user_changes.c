@@ -55,7 +55,7 @@ static enum step ask(struct client *client)
         .op = { .opcode = KV_OP_LITERAL, .count = 1, .pair = { nothing } },
     };
 
-    if (!input_may_answer(client))
+    if (!input_may_reply(client))
         return STEP_WAITS;
     client->users_known = USERS_ASKED;
     const enum step step = input_ask(client, &request);
@@ -63,7 +63,7 @@ static enum step ask(struct client *client)
         client->users_known = USERS_NOT_ASKED;
         return step;
     }
-    return input_may_answer(client) ? STEP_NEXT_TURN : STEP_WAITS;
+    return input_may_reply(client) ? STEP_NEXT_TURN : STEP_WAITS;
 }
 
 void client_on_users_known(struct client *client, const struct reply *refusal)

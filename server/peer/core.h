@@ -33,7 +33,7 @@
  * one. If there are too many, the oldest is closed. So a node that sends its hello at once gets in
  * even during a flood of silent connections. */
 #define PEERS_ACCEPTS_MAX 16
-#define PEERS_STRANGERS_MAX 32
+#define PEERS_UNAUTHENTICATED_MAX 32
 #define PEERS_BACKLOG 128
 #define PEERS_HANDSHAKE_MS 3000
 #define PEERS_CONNECT_MS 2000
@@ -186,8 +186,8 @@ struct peers {
     int wanted_count;
     struct peers_member wanted[RAFT_PEERS_MAX];
 
-    struct link *strangers[PEERS_STRANGERS_MAX];
-    int stranger_end; /* like slot_end */
+    struct link *unauthenticated[PEERS_UNAUTHENTICATED_MAX];
+    int unauthenticated_end; /* like slot_end */
 
     struct note notes[FRAME_REASON_END]; /* for strangers, by reason; 0: no valid hello */
     struct note guest_note;              /* for all guests, since their slots are reused */
@@ -288,7 +288,7 @@ bool peers_take_frames(struct peers *peers, struct link *link);
 /* Accepts new connections, up to the limit of a turn. */
 void meet_accept(struct peers *peers);
 /* Reads from strangers, and drops those that have been silent for too long. */
-void meet_strangers(struct peers *peers);
+void meet_unauthenticated(struct peers *peers);
 /* The peer's link will be closed: tells the peer why, if the owner would refuse its hello by now. */
 void meet_dismiss(struct peers *peers, const struct peer *peer);
 /* Does what peers_recheck_links() and peers_reconnect() have asked for. No caller may be using a
@@ -309,7 +309,7 @@ void meet_send_hello(struct peers *peers, struct link *link);
 
 /* Handles a complete frame. False: the link is gone. */
 typedef bool frame_handler(struct peers *peers, struct link *link, const struct frame *frame);
-frame_handler stranger_on_hello, refuse_stranger;
+frame_handler unauthenticated_on_hello, refuse_unauthenticated;
 frame_handler greeting_on_hello, greeting_on_refusal;
 
 /* bulk.c */

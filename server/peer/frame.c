@@ -185,7 +185,7 @@ static const struct field audience_fields[] = {
     { U32, 20, offsetof(struct peer_numsub, size), 0 },
     { U64, 32, offsetof(struct peer_numsub, number), 0 },
     { U32, 40, offsetof(struct peer_numsub, count), 0 },
-    { BOOL, 44, offsetof(struct peer_numsub, is_answer), 0 },
+    { BOOL, 44, offsetof(struct peer_numsub, is_reply), 0 },
     { BOOL, 45, offsetof(struct peer_numsub, is_sharded), 0 },
     { ZEROS, 46, 0, 2 },
 };
@@ -410,7 +410,7 @@ static bool is_audience(const struct peer_numsub *audience)
     uint64_t numbers = sizeof(uint32_t) * (uint64_t)audience->count;
 
     return audience->count > 0 && audience->size <= PEER_NUMSUB_BYTES_MAX &&
-           (audience->is_answer ? audience->size == numbers : audience->size >= numbers);
+           (audience->is_reply ? audience->size == numbers : audience->size >= numbers);
 }
 
 static bool is_wait(const struct peer_block *wait)

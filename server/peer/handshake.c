@@ -96,7 +96,7 @@ static const char another_cluster[] =
     "directory is in the wrong place";
 
 /* Two nodes that do not link. The sentences call the other one `it`, whichever of them refuses. */
-struct strangers {
+struct unauthenticated {
     const char *cluster; /* the other node's */
     uint16_t protocol_min, protocol_max;
     uint32_t refused;     /* the refused node, */
@@ -105,7 +105,7 @@ struct strangers {
 
 /* Sentences that are the same on both sides. False: this reason has none. */
 static bool explain(enum frame_reason reason, const struct peers_options *options,
-                    const struct strangers *other, char *text, size_t size)
+                    const struct unauthenticated *other, char *text, size_t size)
 {
     switch (reason) {
     case FRAME_WRONG_CLUSTER:
@@ -177,8 +177,8 @@ void handshake_explain(enum frame_reason reason, const struct peers_options *opt
                        const struct frame *hello, char text[static HANDSHAKE_TEXT_MAX])
 {
     const struct frame_hello *body = &hello->hello;
-    const struct strangers other = { body->cluster, body->protocol_min, body->protocol_max,
-                                     hello->from, body->incarnation };
+    const struct unauthenticated other = { body->cluster, body->protocol_min, body->protocol_max,
+                                           hello->from, body->incarnation };
     size_t size = HANDSHAKE_TEXT_MAX;
 
     assert(reason > FRAME_ACCEPTED);
@@ -209,8 +209,8 @@ void handshake_explain_refusal(const struct peers_options *options, const struct
                                char text[static HANDSHAKE_TEXT_MAX])
 {
     const struct frame_refusal *body = &refusal->refusal;
-    const struct strangers other = { body->cluster, body->protocol_min, body->protocol_max,
-                                     options->id, options->incarnation };
+    const struct unauthenticated other = { body->cluster, body->protocol_min, body->protocol_max,
+                                           options->id, options->incarnation };
     size_t used = (size_t)snprintf(text, HANDSHAKE_TEXT_MAX, "it refuses this node: ");
     size_t size = HANDSHAKE_TEXT_MAX - used;
 

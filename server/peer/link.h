@@ -15,9 +15,9 @@
 
 /* The columns of the table in messages.c. */
 enum link_state {
-    LINK_STRANGER, /* has dialled us, and not sent its hello yet */
-    LINK_GREETING, /* dialled by us: waits for the answer to our hello */
-    LINK_UP,       /* both hellos have been exchanged */
+    LINK_UNAUTHENTICATED, /* has dialled us, and not sent its hello yet */
+    LINK_GREETING,        /* dialled by us: waits for the answer to our hello */
+    LINK_UP,              /* both hellos have been exchanged */
     LINK_TABLE_STATES,
     LINK_CALL = LINK_TABLE_STATES, /* dialled by us, and not connected yet */
 };

@@ -1,6 +1,6 @@
 /* Strangers on the peer port, and both sides of the handshake.
  *
- * The port is open to everyone, so a stranger gets little: one of PEERS_STRANGERS_MAX slots, for
+ * The port is open to everyone, so a stranger gets little: one of PEERS_UNAUTHENTICATED_MAX slots, for
  * PEERS_HANDSHAKE_MS, and memory for one hello; longer messages are not read. A connection that
  * does not begin with a frame (a web browser, a scanner) is dropped at its first byte. A node in
  * the wrong place gets a refusal with the reason.
@@ -45,12 +45,12 @@
 
 static struct link **find_slot(struct peers *peers)
 {
-    struct link **oldest = &peers->strangers[0];
+    struct link **oldest = &peers->unauthenticated[0];
 
-    for (int i = 0; i < PEERS_STRANGERS_MAX; i++) {
-        struct link **slot = &peers->strangers[i];
-        if (i >= peers->stranger_end)
-            peers->stranger_end = i + 1;
+    for (int i = 0; i < PEERS_UNAUTHENTICATED_MAX; i++) {
+        struct link **slot = &peers->unauthenticated[i];
+        if (i >= peers->unauthenticated_end)
+            peers->unauthenticated_end = i + 1;
         if (*slot == NULL)
             return slot;
         if ((*slot)->opened_ns < (*oldest)->opened_ns)
@@ -73,7 +73,7 @@ static void admit(struct peers *peers, int fd, const struct os_address *from)
     struct link **slot = find_slot(peers);
     int code;
     struct link *link =
-        link_new(peers->os, peers->reactor, fd, LINK_STRANGER, peers->now_ns, &code);
+        link_new(peers->os, peers->reactor, fd, LINK_UNAUTHENTICATED, peers->now_ns, &code);
 
     if (link == NULL) {
         note_accept(peers, code);
@@ -101,10 +101,10 @@ void meet_accept(struct peers *peers)
     }
 }
 
-void meet_strangers(struct peers *peers)
+void meet_unauthenticated(struct peers *peers)
 {
-    for (int i = 0; i < peers->stranger_end; i++) {
-        struct link *link = peers->strangers[i];
+    for (int i = 0; i < peers->unauthenticated_end; i++) {
+        struct link *link = peers->unauthenticated[i];
         if (link == NULL)
             continue;
         if (!link->write_blocked && link_has_output(link))
@@ -113,23 +113,23 @@ void meet_strangers(struct peers *peers)
             peers_take_input(peers, link);
         else
             (void)peers_take_frames(peers, link); /* check its waiting hello again */
-        bool is_still_strange = peers->strangers[i] == link;
+        bool is_still_strange = peers->unauthenticated[i] == link;
         if (is_still_strange && peers->now_ns >= link->opened_ns + PEERS_HANDSHAKE_MS * NS_PER_MS)
             (void)meet_refuse(peers, link, "it has not sent a hello in time");
     }
 }
 
-static void forget_stranger(struct peers *peers, const struct link *link)
+static void forget_unauthenticated(struct peers *peers, const struct link *link)
 {
-    for (int i = 0; i < PEERS_STRANGERS_MAX; i++) {
-        if (peers->strangers[i] == link)
-            peers->strangers[i] = NULL;
+    for (int i = 0; i < PEERS_UNAUTHENTICATED_MAX; i++) {
+        if (peers->unauthenticated[i] == link)
+            peers->unauthenticated[i] = NULL;
     }
 }
 
 void meet_drop(struct peers *peers, struct link *link)
 {
-    forget_stranger(peers, link);
+    forget_unauthenticated(peers, link);
     link_free(link);
 }
 
@@ -165,8 +165,8 @@ void meet_refused_by_peer(struct peers *peers, const struct frame *refusal, cons
 }
 
 /* Sends a frame in one attempt. What the socket does not take goes before TLS, or is lost. */
-static void send_to_stranger(struct peers *peers, struct link *link, uint32_t to,
-                             enum frame_type type, const void *body)
+static void send_to_unauthenticated(struct peers *peers, struct link *link, uint32_t to,
+                                    enum frame_type type, const void *body)
 {
     struct buffer *output = &link->output;
 
@@ -187,7 +187,7 @@ static void send_refusal(struct peers *peers, struct link *link, const struct fr
     if (reason == FRAME_WRONG_PROTOCOL && hello != NULL &&
         handshake_is_too_old(&peers->options, &hello->hello))
         refusal.protocol_min = refusal.protocol_max = FRAME_PROTOCOL_OF_RELEASES;
-    send_to_stranger(peers, link, to, FRAME_REFUSAL, &refusal);
+    send_to_unauthenticated(peers, link, to, FRAME_REFUSAL, &refusal);
 }
 
 /* Errors of the text protocol begin like this, and it answers our hello with one. */
@@ -249,7 +249,7 @@ static bool refuse_hello(struct peers *peers, struct link *link, const struct fr
     return false;
 }
 
-bool refuse_stranger(struct peers *peers, struct link *link, const struct frame *frame)
+bool refuse_unauthenticated(struct peers *peers, struct link *link, const struct frame *frame)
 {
     (void)frame;
     peers->stats.bad_frames++;
@@ -310,8 +310,8 @@ static bool may_be_rival(struct peers *peers, struct link *link, struct peer *pe
 
 void meet_answered(struct peers *peers, uint64_t number)
 {
-    for (int i = 0; i < PEERS_STRANGERS_MAX; i++) {
-        struct link *link = peers->strangers[i];
+    for (int i = 0; i < PEERS_UNAUTHENTICATED_MAX; i++) {
+        struct link *link = peers->unauthenticated[i];
         if (link != NULL && link->pending_echo != 0 && link->pending_echo == number)
             link->has_rival = true;
     }
@@ -465,7 +465,7 @@ static void adopt(struct peers *peers, struct link *link, struct peer *peer,
 {
     if (peer->link != NULL)
         peers_unlink(peers, peer, "replaced by a newer connection");
-    forget_stranger(peers, link);
+    forget_unauthenticated(peers, link);
     link->pending_echo = 0;
     name_link(link, peer);
     meet_send_hello(peers, link);
@@ -503,8 +503,8 @@ static bool begins_tls(const struct peers *peers, const struct link *link,
            (hello->hello.features & PEER_FEATURE_TLS) != 0;
 }
 
-static enum frame_reason judge_stranger(struct peers *peers, const struct link *link,
-                                        const struct frame *hello)
+static enum frame_reason judge_unauthenticated(struct peers *peers, const struct link *link,
+                                               const struct frame *hello)
 {
     const struct peer *peer = peers_find(peers, hello->from);
 
@@ -518,23 +518,24 @@ static enum frame_reason judge_stranger(struct peers *peers, const struct link *
 }
 
 /* The hello before TLS proves nothing, and changes nothing here. */
-static bool stranger_begins_tls(struct peers *peers, struct link *link, const struct frame *frame)
+static bool unauthenticated_begins_tls(struct peers *peers, struct link *link,
+                                       const struct frame *frame)
 {
     struct frame_hello hello = handshake_hello(&peers->options, peers->servers, peers->boot);
 
-    send_to_stranger(peers, link, frame->from, FRAME_HELLO, &hello);
+    send_to_unauthenticated(peers, link, frame->from, FRAME_HELLO, &hello);
     return link_encrypt(link, peers->options.tls, frame->size) ||
            meet_refuse(peers, link, "no memory for TLS");
 }
 
-bool stranger_on_hello(struct peers *peers, struct link *link, const struct frame *frame)
+bool unauthenticated_on_hello(struct peers *peers, struct link *link, const struct frame *frame)
 {
     enum frame_reason reason = judge_alone(peers, link, frame, RAFT_NODE_NONE);
 
     if (reason == FRAME_ACCEPTED && begins_tls(peers, link, frame))
-        return stranger_begins_tls(peers, link, frame);
+        return unauthenticated_begins_tls(peers, link, frame);
     if (reason == FRAME_ACCEPTED)
-        reason = judge_stranger(peers, link, frame);
+        reason = judge_unauthenticated(peers, link, frame);
 
     if (link->has_rival)
         remember_copy(peers, frame);

@@ -20,27 +20,27 @@ static frame_handler up_on_message, up_on_news, up_on_channel, up_on_wait, up_on
  * together. */
 /* clang-format off */
 static frame_handler *const frame_table[FRAME_TYPE_END][LINK_TABLE_STATES] = {
-    /*                        STRANGER           GREETING             UP            */
-    [FRAME_HELLO]        = { stranger_on_hello, greeting_on_hello,   refuse_frame  },
-    [FRAME_REFUSAL]      = { refuse_stranger,   greeting_on_refusal, up_on_refusal },
-    [FRAME_ALIVE]        = { refuse_stranger,   refuse_frame,        ignore_alive  },
-    [FRAME_APPEND]       = { refuse_stranger,   refuse_frame,        up_on_message },
-    [FRAME_APPEND_REPLY] = { refuse_stranger,   refuse_frame,        up_on_message },
-    [FRAME_VOTE]         = { refuse_stranger,   refuse_frame,        up_on_message },
-    [FRAME_VOTE_REPLY]   = { refuse_stranger,   refuse_frame,        up_on_message },
-    [FRAME_TIMEOUT_NOW]  = { refuse_stranger,   refuse_frame,        up_on_message },
-    [FRAME_SNAPSHOT]     = { refuse_stranger,   refuse_frame,        refuse_frame  },
-    [FRAME_SNAPSHOT_REPLY] = { refuse_stranger, refuse_frame,        up_on_snapshot_reply },
-    [FRAME_ECHO]         = { refuse_stranger,   refuse_frame,        up_on_echo    },
-    [FRAME_PART]         = { refuse_stranger,   refuse_frame,        up_on_part    },
-    [FRAME_ADDRESS]      = { refuse_stranger,   refuse_frame,        up_on_news    },
-    [FRAME_PIECE]        = { refuse_stranger,   refuse_frame,        up_on_piece   },
-    [FRAME_REPORT]       = { refuse_stranger,   refuse_frame,        up_on_news    },
-    [FRAME_CHANNEL]      = { refuse_stranger,   refuse_frame,        up_on_channel },
-    [FRAME_SUMMARY]      = { refuse_stranger,   refuse_frame,        up_on_news    },
-    [FRAME_AUDIENCE]     = { refuse_stranger,   refuse_frame,        up_on_news    },
-    [FRAME_WAIT]         = { refuse_stranger,   refuse_frame,        up_on_wait    },
-    [FRAME_SCRIPT]       = { refuse_stranger,   refuse_frame,        up_on_news    },
+    /*                         UNAUTHENTICATED           GREETING             UP */
+    [FRAME_HELLO]          = { unauthenticated_on_hello, greeting_on_hello,   refuse_frame },
+    [FRAME_REFUSAL]        = { refuse_unauthenticated,   greeting_on_refusal, up_on_refusal },
+    [FRAME_ALIVE]          = { refuse_unauthenticated,   refuse_frame,        ignore_alive },
+    [FRAME_APPEND]         = { refuse_unauthenticated,   refuse_frame,        up_on_message },
+    [FRAME_APPEND_REPLY]   = { refuse_unauthenticated,   refuse_frame,        up_on_message },
+    [FRAME_VOTE]           = { refuse_unauthenticated,   refuse_frame,        up_on_message },
+    [FRAME_VOTE_REPLY]     = { refuse_unauthenticated,   refuse_frame,        up_on_message },
+    [FRAME_TIMEOUT_NOW]    = { refuse_unauthenticated,   refuse_frame,        up_on_message },
+    [FRAME_SNAPSHOT]       = { refuse_unauthenticated,   refuse_frame,        refuse_frame },
+    [FRAME_SNAPSHOT_REPLY] = { refuse_unauthenticated,   refuse_frame,        up_on_snapshot_reply },
+    [FRAME_ECHO]           = { refuse_unauthenticated,   refuse_frame,        up_on_echo },
+    [FRAME_PART]           = { refuse_unauthenticated,   refuse_frame,        up_on_part },
+    [FRAME_ADDRESS]        = { refuse_unauthenticated,   refuse_frame,        up_on_news },
+    [FRAME_PIECE]          = { refuse_unauthenticated,   refuse_frame,        up_on_piece },
+    [FRAME_REPORT]         = { refuse_unauthenticated,   refuse_frame,        up_on_news },
+    [FRAME_CHANNEL]        = { refuse_unauthenticated,   refuse_frame,        up_on_channel },
+    [FRAME_SUMMARY]        = { refuse_unauthenticated,   refuse_frame,        up_on_news },
+    [FRAME_AUDIENCE]       = { refuse_unauthenticated,   refuse_frame,        up_on_news },
+    [FRAME_WAIT]           = { refuse_unauthenticated,   refuse_frame,        up_on_wait },
+    [FRAME_SCRIPT]         = { refuse_unauthenticated,   refuse_frame,        up_on_news },
 };
 /* clang-format on */
 
@@ -160,7 +160,8 @@ bool peers_take_frames(struct peers *peers, struct link *link)
         struct frame *frame = &peers->frame;
         enum frame_fault fault =
             frame_decode(buffer_front(&link->input), link->input.size, frame, peers->entries);
-        if (fault == FRAME_CUT && link->state == LINK_STRANGER && frame->size > FRAME_HELLO_SIZE)
+        if (fault == FRAME_CUT && link->state == LINK_UNAUTHENTICATED &&
+            frame->size > FRAME_HELLO_SIZE)
             fault = FRAME_TOO_LARGE;
         if (fault == FRAME_CUT) {
             link->wanted = frame->size;
@@ -190,7 +191,7 @@ void peers_take_input(struct peers *peers, struct link *link)
 
     while (link->readable && budget > 0) {
         size_t size_max = budget;
-        if (link->state == LINK_STRANGER)
+        if (link->state == LINK_UNAUTHENTICATED)
             size_max = FRAME_HELLO_SIZE - link->input.size;
         ptrdiff_t count = link_receive(link, size_max);
         if (count == 0)

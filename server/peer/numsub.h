@@ -8,7 +8,7 @@
 
 struct peer_numsub {
     uint64_t number; /* of the question; its answer has the same */
-    bool is_answer;
+    bool is_reply;
     bool is_sharded;      /* the channels of SSUBSCRIBE */
     uint32_t count, size; /* channels; bytes */
     /* Question: the names, each after its size in 4 bytes. Answer: a number of 4 bytes for each

@@ -70,8 +70,8 @@ void peers_free(struct peers *peers)
 {
     if (peers == NULL)
         return;
-    for (int i = 0; i < PEERS_STRANGERS_MAX; i++)
-        link_free(peers->strangers[i]);
+    for (int i = 0; i < PEERS_UNAUTHENTICATED_MAX; i++)
+        link_free(peers->unauthenticated[i]);
     for (int i = 0; i < PEERS_PLACES; i++) {
         link_free(peers->peers[i].link);
         reach_stop(&peers->peers[i]);
@@ -136,7 +136,7 @@ bool peers_fits(const struct peer *peer, uint64_t incarnation)
 
 void peers_set_up(struct peers *peers, struct peer *peer, const struct frame_hello *hello)
 {
-    assert(peer->link->state == LINK_STRANGER || peer->link->state == LINK_GREETING);
+    assert(peer->link->state == LINK_UNAUTHENTICATED || peer->link->state == LINK_GREETING);
     reach_stop(peer);
     reach_forgive(peer);
     peer->link->state = LINK_UP;
@@ -185,10 +185,10 @@ void peers_drop(struct peers *peers, struct peer *peer, const char *why)
 
 void peers_lose_link(struct peers *peers, struct link *link, int code)
 {
-    if (link->state == LINK_STRANGER &&
+    if (link->state == LINK_UNAUTHENTICATED &&
         (code == -EKEYREJECTED || code == -EPROTO || code == -EPROTONOSUPPORT)) {
         (void)meet_refuse(peers, link, explain_code(code));
-    } else if (link->state == LINK_STRANGER) {
+    } else if (link->state == LINK_UNAUTHENTICATED) {
         meet_drop(peers, link); /* connected and closed at once: a health check or a scan */
     } else if (link->state == LINK_UP) {
         peers_drop(peers, link->peer, explain_code(code));
@@ -334,7 +334,7 @@ void peers_turn(struct peers *peers, uint64_t now_ns)
     tidy(peers);
     turn_links(peers);
     meet_accept(peers);
-    meet_strangers(peers);
+    meet_unauthenticated(peers);
     for (int i = 0; i < peers->slot_end; i++)
         watch_time(peers, &peers->peers[i]);
     names_turn(peers);
@@ -381,8 +381,8 @@ bool peers_busy(const struct peers *peers)
     if (peers->members_are_new || peers->recheck_due ||
         (listener_is_ready(peers->options.listener) && peers->accept_at_ns == 0))
         return true;
-    for (int i = 0; i < peers->stranger_end; i++) {
-        const struct link *link = peers->strangers[i];
+    for (int i = 0; i < peers->unauthenticated_end; i++) {
+        const struct link *link = peers->unauthenticated[i];
         if (link != NULL && link->readable && link->pending_echo == 0)
             return true;
     }
@@ -401,8 +401,8 @@ uint64_t peers_deadline_ns(const struct peers *peers)
 
     uint64_t deadline_ns = listener_is_ready(peers->options.listener) ? peers->accept_at_ns : 0;
 
-    for (int i = 0; i < peers->stranger_end; i++) {
-        const struct link *link = peers->strangers[i];
+    for (int i = 0; i < peers->unauthenticated_end; i++) {
+        const struct link *link = peers->unauthenticated[i];
         if (link != NULL)
             sooner(&deadline_ns, link_at_ns(peers, link));
         if (link != NULL && link->pending_echo != 0)

@@ -6,19 +6,19 @@
 #include "server/client/forward_codec.h"
 #include "server/client/redis/resp.h"
 
-void answer_put(struct buffer *answer, const struct kv_reply *piece)
+void stored_reply_put(struct buffer *stored, const struct kv_reply *element)
 {
     const struct forward_codec_element relayed = { .kind = FORWARD_CODEC_ELEMENT,
-                                                   .answer = *piece };
+                                                   .content = *element };
     struct kv_reply bytes;
 
-    buffer_must_reserve(answer, FORWARD_CODEC_ELEMENT_SIZE + (size_t)piece->size);
-    forward_codec_encode_element(&relayed, buffer_end(answer), &bytes);
-    buffer_added(answer, FORWARD_CODEC_ELEMENT_SIZE);
-    buffer_add(answer, bytes.bytes, bytes.size);
+    buffer_must_reserve(stored, FORWARD_CODEC_ELEMENT_SIZE + (size_t)element->size);
+    forward_codec_encode_element(&relayed, buffer_end(stored), &bytes);
+    buffer_added(stored, FORWARD_CODEC_ELEMENT_SIZE);
+    buffer_add(stored, bytes.bytes, bytes.size);
 }
 
-void answer_put_error(struct buffer *answer, const char *text)
+void stored_reply_put_error(struct buffer *stored, const char *text)
 {
     const struct kv_reply error = {
         .type = KV_REPLY_ERROR_TEXT,
@@ -26,27 +26,27 @@ void answer_put_error(struct buffer *answer, const char *text)
         .size = (uint32_t)strnlen(text, RESP_HEAD_MAX),
     };
 
-    answer_put(answer, &error);
+    stored_reply_put(stored, &error);
 }
 
-size_t answer_piece(const uint8_t *bytes, size_t size, struct kv_reply *piece)
+size_t stored_reply_first(const uint8_t *bytes, size_t size, struct kv_reply *element)
 {
     struct forward_codec_element relayed;
     size_t taken;
 
     enum forward_codec_status status = forward_codec_decode_element(bytes, size, &relayed, &taken);
-    assert(status == FORWARD_CODEC_WHOLE); /* answer_put() has encoded it */
+    assert(status == FORWARD_CODEC_WHOLE); /* stored_reply_put() has encoded it */
     (void)status;
-    *piece = relayed.answer;
+    *element = relayed.content;
     return taken;
 }
 
-void answer_tell(const uint8_t *bytes, size_t size, const struct kv_listener *listener)
+void stored_reply_send(const uint8_t *bytes, size_t size, const struct kv_listener *listener)
 {
-    struct kv_reply piece;
+    struct kv_reply element;
 
     for (size_t at = 0; at < size;) {
-        at += answer_piece(bytes + at, size - at, &piece);
-        listener->on_reply(listener->context, &piece);
+        at += stored_reply_first(bytes + at, size - at, &element);
+        listener->on_reply(listener->context, &element);
     }
 }

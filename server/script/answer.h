@@ -4,8 +4,9 @@
 #include "kv/kv.h"
 #include "server/base/buffer.h"
 
-void answer_put(struct buffer *answer, const struct kv_reply *piece);
-void answer_put_error(struct buffer *answer, const char *text); /* "ERR …", cut at RESP_HEAD_MAX */
+void stored_reply_put(struct buffer *stored, const struct kv_reply *element);
+void stored_reply_put_error(struct buffer *stored,
+                            const char *text); /* "ERR …", cut at RESP_HEAD_MAX */
 /* Decodes the first piece, which borrows its bytes, and returns its size. There must be one. */
-size_t answer_piece(const uint8_t *bytes, size_t size, struct kv_reply *piece);
-void answer_tell(const uint8_t *bytes, size_t size, const struct kv_listener *listener);
+size_t stored_reply_first(const uint8_t *bytes, size_t size, struct kv_reply *element);
+void stored_reply_send(const uint8_t *bytes, size_t size, const struct kv_listener *listener);

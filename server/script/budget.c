@@ -3,7 +3,7 @@
 #include <stddef.h>
 
 const char script_too_slow[] = "ERR the script has taken too long";
-const char script_answer_too_long[] =
+const char script_reply_too_long[] =
     "ERR the answer is too long: the limit is half of ClientMemoryBytes";
 
 bool script_look(struct script_budget *budget)

@@ -28,13 +28,13 @@ struct script_budget {
     void (*pause)(void *context);
     void *context;
     uint64_t until_ns;
-    bool is_late;          /* it pauses as soon as it can */
-    uint64_t steps;        /* used so far */
-    uint32_t answer_bytes; /* the longest answer of a script */
-    const char *reached;   /* the limit reached, as an error of Redis; or NULL */
+    bool is_late;         /* it pauses as soon as it can */
+    uint64_t steps;       /* used so far */
+    uint32_t reply_bytes; /* the longest answer of a script */
+    const char *reached;  /* the limit reached, as an error of Redis; or NULL */
 };
 
-extern const char script_too_slow[], script_answer_too_long[]; /* limits */
+extern const char script_too_slow[], script_reply_too_long[]; /* limits */
 
 /* Checks the clock, for work that was not counted. False: the program has reached a limit. */
 bool script_look(struct script_budget *budget);

@@ -36,7 +36,7 @@ static void push_error(lua_State *lua, const struct kv_reply *piece)
     push_field(lua, "err", (const char *)printed.head + 1, printed.head_size - 3);
 }
 
-static size_t push_answer(lua_State *lua, const uint8_t *bytes, size_t size);
+static size_t push_reply(lua_State *lua, const uint8_t *bytes, size_t size);
 
 static size_t push_array(lua_State *lua, const uint8_t *bytes, size_t size, int64_t count)
 {
@@ -45,7 +45,7 @@ static size_t push_array(lua_State *lua, const uint8_t *bytes, size_t size, int6
     lua_createtable(lua, (int)count, 0);
     for (int i = 1; i <= count; i++) {
         script_count(lua, 1);
-        used += push_answer(lua, bytes + used, size - used);
+        used += push_reply(lua, bytes + used, size - used);
         lua_rawseti(lua, -2, i);
     }
     return used;
@@ -65,9 +65,9 @@ static size_t push_map(lua_State *lua, const uint8_t *bytes, size_t size,
     lua_createtable(lua, 0, (int)count);
     for (int64_t i = 0; i < count; i++) {
         if (has_heads)
-            used += answer_piece(bytes + used, size - used, &head);
-        used += push_answer(lua, bytes + used, size - used);
-        used += push_answer(lua, bytes + used, size - used);
+            used += stored_reply_first(bytes + used, size - used, &head);
+        used += push_reply(lua, bytes + used, size - used);
+        used += push_reply(lua, bytes + used, size - used);
         lua_rawset(lua, -3);
     }
     wrap(lua, "map");
@@ -85,8 +85,8 @@ static size_t push_pairs(lua_State *lua, const uint8_t *bytes, size_t size, int6
     lua_createtable(lua, (int)(2 * count), 0);
     for (int i = 1; i <= 2 * count; i++) {
         if (i % 2 == 1)
-            used += answer_piece(bytes + used, size - used, &pair);
-        used += push_answer(lua, bytes + used, size - used);
+            used += stored_reply_first(bytes + used, size - used, &pair);
+        used += push_reply(lua, bytes + used, size - used);
         lua_rawseti(lua, -2, i);
     }
     return used;
@@ -101,7 +101,7 @@ static size_t push_set(lua_State *lua, const uint8_t *bytes, size_t size, int64_
         return push_array(lua, bytes, size, count);
     lua_createtable(lua, 0, (int)count);
     for (int64_t i = 0; i < count; i++) {
-        used += push_answer(lua, bytes + used, size - used);
+        used += push_reply(lua, bytes + used, size - used);
         lua_pushboolean(lua, true);
         lua_rawset(lua, -3);
     }
@@ -124,10 +124,10 @@ static void push_score(lua_State *lua, const struct kv_reply *piece)
 }
 
 /* Returns the size of the answer at the front of `bytes`. */
-static size_t push_answer(lua_State *lua, const uint8_t *bytes, size_t size)
+static size_t push_reply(lua_State *lua, const uint8_t *bytes, size_t size)
 {
     struct kv_reply piece;
-    size_t used = answer_piece(bytes, size, &piece);
+    size_t used = stored_reply_first(bytes, size, &piece);
     const char *text = (const char *)piece.bytes;
 
     luaL_checkstack(lua, 4, "too many answers within answers");
@@ -182,19 +182,19 @@ static size_t push_answer(lua_State *lua, const uint8_t *bytes, size_t size)
 
 static void put_type(struct buffer *answer, enum kv_reply_type type)
 {
-    answer_put(answer, &(struct kv_reply){ .type = type });
+    stored_reply_put(answer, &(struct kv_reply){ .type = type });
 }
 
 static void put_number(struct buffer *answer, int64_t number, enum kv_form form)
 {
-    answer_put(answer,
-               &(struct kv_reply){ .type = KV_REPLY_NUMBER, .form = form, .number = number });
+    stored_reply_put(answer,
+                     &(struct kv_reply){ .type = KV_REPLY_NUMBER, .form = form, .number = number });
 }
 
 static void check_size(lua_State *lua, const struct buffer *answer, size_t more)
 {
-    if (answer->size + more > script_of(lua)->script->budget->answer_bytes)
-        script_end(lua, script_answer_too_long);
+    if (answer->size + more > script_of(lua)->script->budget->reply_bytes)
+        script_end(lua, script_reply_too_long);
 }
 
 /* Adds the text on top of the stack, in the form of `piece`. */
@@ -208,7 +208,7 @@ static void put_text(lua_State *lua, struct buffer *answer, struct kv_reply piec
         script_end(lua, "ERR a string in the answer of a script has at most 64 MiB");
     check_size(lua, answer, size);
     script_count_bytes(lua, size);
-    answer_put(answer, &piece);
+    stored_reply_put(answer, &piece);
 }
 
 /* Converts like C if the number fits, and otherwise like common processors. */
@@ -327,7 +327,8 @@ static void put_key(lua_State *lua, struct buffer *answer, int depth)
 
 static bool put_map(lua_State *lua, struct buffer *answer, int depth)
 {
-    answer_put(answer, &(struct kv_reply){ .type = KV_REPLY_MAP, .number = count_fields(lua) });
+    stored_reply_put(answer,
+                     &(struct kv_reply){ .type = KV_REPLY_MAP, .number = count_fields(lua) });
     for (lua_pushnil(lua); lua_next(lua, -2) != 0; lua_pop(lua, 1)) {
         put_key(lua, answer, depth);
         put_value(lua, answer, depth + 1);
@@ -338,9 +339,9 @@ static bool put_map(lua_State *lua, struct buffer *answer, int depth)
 /* The members are the table's keys. */
 static bool put_set(lua_State *lua, struct buffer *answer, int depth)
 {
-    answer_put(answer, &(struct kv_reply){ .type = KV_REPLY_ARRAY,
-                                           .form = KV_FORM_SET,
-                                           .number = count_fields(lua) });
+    stored_reply_put(answer, &(struct kv_reply){ .type = KV_REPLY_ARRAY,
+                                                 .form = KV_FORM_SET,
+                                                 .number = count_fields(lua) });
     for (lua_pushnil(lua); lua_next(lua, -2) != 0; lua_pop(lua, 1))
         put_key(lua, answer, depth);
     return true;
@@ -384,7 +385,7 @@ static void put_array(lua_State *lua, struct buffer *answer, int depth)
         is_there = !lua_isnil(lua, -1);
         lua_pop(lua, 1);
     }
-    answer_put(answer, &(struct kv_reply){ .type = KV_REPLY_ARRAY, .number = count });
+    stored_reply_put(answer, &(struct kv_reply){ .type = KV_REPLY_ARRAY, .number = count });
     for (int i = 1; i <= count; i++) {
         lua_rawgeti(lua, -1, i);
         put_value(lua, answer, depth + 1);
@@ -397,7 +398,7 @@ static void put_value(lua_State *lua, struct buffer *answer, int depth)
     script_count_value(lua);
     check_size(lua, answer, 0);
     if (depth > DEPTH_MAX || !lua_checkstack(lua, LUA_MINSTACK)) {
-        answer_put_error(answer, "ERR reached lua stack limit");
+        stored_reply_put_error(answer, "ERR reached lua stack limit");
         return;
     }
     switch (lua_type(lua, -1)) {
@@ -467,13 +468,15 @@ static void op(lua_State *lua)
 
     buffer_take(heard, heard->size);
     if (count == 0)
-        answer_put_error(heard, "ERR Please specify at least one argument for this redis lib call");
+        stored_reply_put_error(heard,
+                               "ERR Please specify at least one argument for this redis lib call");
     else if (!take_arguments(lua, scripts, count))
-        answer_put_error(heard, "ERR Lua redis lib command arguments must be strings or integers");
+        stored_reply_put_error(heard,
+                               "ERR Lua redis lib command arguments must be strings or integers");
     else
         scripts->host.op(scripts->host.context, scripts->arguments, count, scripts->flags, heard);
     script_count(lua, 10); /* in addition to what the host has counted */
-    (void)push_answer(lua, buffer_front(heard), heard->size);
+    (void)push_reply(lua, buffer_front(heard), heard->size);
 }
 
 static int redis_pcall(lua_State *lua)

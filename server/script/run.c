@@ -216,7 +216,7 @@ static int explain(lua_State *lua)
 static void put_error(struct scripts *scripts, const char *text)
 {
     buffer_take(scripts->answer, scripts->answer->size); /* removes an incomplete result */
-    answer_put_error(scripts->answer, text);
+    stored_reply_put_error(scripts->answer, text);
 }
 
 /* -- Compiling --------------------------------------------------------------------------------- */

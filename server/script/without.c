@@ -30,7 +30,7 @@ void scripts_free(struct scripts *scripts)
 void scripts_run(struct scripts *scripts, const struct script *script, struct buffer *answer)
 {
     (void)scripts, (void)script;
-    answer_put_error(answer, missing);
+    stored_reply_put_error(answer, missing);
 }
 
 bool scripts_are_clean(const struct scripts *scripts)

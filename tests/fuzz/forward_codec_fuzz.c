@@ -43,7 +43,7 @@ static enum forward_codec_status take_piece(const uint8_t *bytes, size_t size, s
 
     if (status != FORWARD_CODEC_WHOLE)
         return status;
-    touch(piece.answer.bytes, piece.answer.size);
+    touch(piece.content.bytes, piece.content.size);
     if (piece.kind == FORWARD_CODEC_REPLY && piece.reply.text != NULL)
         touch(piece.reply.text, strlen(piece.reply.text) + 1);
     return status;

@@ -229,11 +229,11 @@ static enum client_verdict on_request(void *context, struct client *client,
     const struct pending asked = pending_of(client, request);
     bool is_told = answer_call(world, client, &asked);
     struct reply reply = reply_to(world, request->type);
-    client_answer(client, request, is_told ? NULL : &reply);
+    client_reply(client, request, is_told ? NULL : &reply);
     const struct kv_argument *key = &request->op.pair[0];
     if (key->size > 0) /* borrowed until the end of the call, whatever the answer did */
         ck_assert_int_eq(memcmp(asked.key, key->bytes, key->size), 0);
-    return CLIENT_ANSWERED;
+    return CLIENT_REPLIED;
 }
 
 static uint32_t value_size(void *context, const struct client *client, struct request *request)
@@ -2903,7 +2903,7 @@ static void expect_admission(const char *name, const char *word, enum clients_ad
                                        .password = argument_of(&password, word) };
 
     ck_assert_int_eq(clients_admit(world.clients, &visitor), expected);
-    ck_assert_uint_eq(visitor.answer_ns, wait_ms == 0 ? 0 : world.still_ns + wait_ms * MS);
+    ck_assert_uint_eq(visitor.reply_ns, wait_ms == 0 ? 0 : world.still_ns + wait_ms * MS);
 }
 
 START_TEST(passwords_at_another_port_are_judged_with_those_of_clients)

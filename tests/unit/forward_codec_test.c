@@ -184,18 +184,18 @@ END_TEST
 /* -- Answers --------------------------------------------------------------------------------------- */
 
 static const struct forward_codec_element pieces[] = {
-    { .kind = FORWARD_CODEC_ELEMENT, .answer = { .type = KV_REPLY_OK, .number = 5 } },
-    { .kind = FORWARD_CODEC_ELEMENT, .answer = { .type = KV_REPLY_NUMBER, .number = INT64_MIN } },
+    { .kind = FORWARD_CODEC_ELEMENT, .content = { .type = KV_REPLY_OK, .number = 5 } },
+    { .kind = FORWARD_CODEC_ELEMENT, .content = { .type = KV_REPLY_NUMBER, .number = INT64_MIN } },
     { .kind = FORWARD_CODEC_ELEMENT,
-      .answer = { .type = KV_REPLY_BYTES, .bytes = (const uint8_t *)"a\0b", .size = 3 } },
+      .content = { .type = KV_REPLY_BYTES, .bytes = (const uint8_t *)"a\0b", .size = 3 } },
     { .kind = FORWARD_CODEC_ELEMENT,
-      .answer = { .type = KV_REPLY_ERROR, .error = KV_OTHER_VERSION, .number = 9 } },
+      .content = { .type = KV_REPLY_ERROR, .error = KV_OTHER_VERSION, .number = 9 } },
     { .kind = FORWARD_CODEC_ELEMENT,
-      .answer = { .type = KV_REPLY_ERROR_TEXT, .bytes = (const uint8_t *)"ERR", .size = 3 } },
+      .content = { .type = KV_REPLY_ERROR_TEXT, .bytes = (const uint8_t *)"ERR", .size = 3 } },
     { .kind = FORWARD_CODEC_ELEMENT,
-      .answer = { .type = KV_REPLY_ARRAY, .form = KV_FORM_SET, .number = 2 } },
+      .content = { .type = KV_REPLY_ARRAY, .form = KV_FORM_SET, .number = 2 } },
     { .kind = FORWARD_CODEC_ELEMENT,
-      .answer = { .type = KV_REPLY_NUMBER, .form = KV_FORM_VERSION, .number = 2 } },
+      .content = { .type = KV_REPLY_NUMBER, .form = KV_FORM_VERSION, .number = 2 } },
     { .kind = FORWARD_CODEC_END },
     { .kind = FORWARD_CODEC_REPLY,
       .reply = { .type = REPLY_ERROR, .error = REPLY_TIMEOUT, .version = 8 } },
@@ -274,8 +274,8 @@ START_TEST(an_unknown_form_is_none)
 
     bytes[3] = KV_FORM_SUBSCRIBERS + 1;
     ck_assert_int_eq(forward_codec_decode_element(bytes, size, &got, &needed), FORWARD_CODEC_WHOLE);
-    ck_assert_int_eq(got.answer.type, KV_REPLY_ARRAY);
-    ck_assert_int_eq(got.answer.form, KV_FORM_PLAIN);
+    ck_assert_int_eq(got.content.type, KV_REPLY_ARRAY);
+    ck_assert_int_eq(got.content.form, KV_FORM_PLAIN);
 }
 END_TEST
 

@@ -408,7 +408,7 @@ static void make_audience_question(struct sample *sample)
 static void make_audience_answer(struct sample *sample)
 {
     make_audience(sample,
-                  &(struct peer_numsub){ .number = 7, .is_answer = true, .count = 2, .size = 8 });
+                  &(struct peer_numsub){ .number = 7, .is_reply = true, .count = 2, .size = 8 });
 }
 
 static void make_wait(struct sample *sample)

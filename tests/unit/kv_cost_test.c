@@ -368,8 +368,8 @@ START_TEST(a_list_that_loses_many_is_built_anew)
     ck_assert_uint_eq(removals, 0);
     ck_assert(op_find(kv, &(struct kv_argument){ (const uint8_t *)"l", 1 }, &got));
     ck_assert(op_find(kv, &(struct kv_argument){ (const uint8_t *)"k", 1 }, &expected));
-    ck_assert_uint_eq(item_value_hash(&kv->items, *got.place.link),
-                      item_value_hash(&kv->items, *expected.place.link));
+    ck_assert_uint_eq(item_value_hash(&kv->items, *got.position.link),
+                      item_value_hash(&kv->items, *expected.position.link));
     ck_assert_int_eq(RUN(LPOS, "copy x", { 1, 0 }, KV_WITH_COUNT).first.number, MEMBERS);
 }
 END_TEST

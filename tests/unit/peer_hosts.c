@@ -286,8 +286,8 @@ struct peers_stats stats_of(const struct host *host)
 int stranger_count(const struct host *host)
 {
     int count = 0;
-    for (int i = 0; i < PEERS_STRANGERS_MAX; i++)
-        count += host->peers->strangers[i] != NULL;
+    for (int i = 0; i < PEERS_UNAUTHENTICATED_MAX; i++)
+        count += host->peers->unauthenticated[i] != NULL;
     return count;
 }
 

@@ -1496,8 +1496,8 @@ START_TEST(a_flood_of_the_silent_is_bounded_and_does_not_keep_a_node_out)
         ck_assert(peers_busy(two->peers));
     }
     turn_some(20);
-    ck_assert_int_eq(stranger_count(two), PEERS_STRANGERS_MAX);
-    ck_assert_uint_eq(stats_of(two).refused_handshakes, 100 - PEERS_STRANGERS_MAX);
+    ck_assert_int_eq(stranger_count(two), PEERS_UNAUTHENTICATED_MAX);
+    ck_assert_uint_eq(stats_of(two).refused_handshakes, 100 - PEERS_UNAUTHENTICATED_MAX);
     ck_assert(!peers_busy(two->peers));
 
     struct host *one = start_host(1);
@@ -1505,7 +1505,7 @@ START_TEST(a_flood_of_the_silent_is_bounded_and_does_not_keep_a_node_out)
     int ended = 0;
     for (int i = 0; i < COUNT(raws); i++)
         ended += raw_ended(&raws[i]);
-    ck_assert_int_eq(ended, 100 - PEERS_STRANGERS_MAX + 1);
+    ck_assert_int_eq(ended, 100 - PEERS_UNAUTHENTICATED_MAX + 1);
     ck_assert_msg(raws[0].ended && !raws[99].ended, "the oldest go first");
     for (int i = 0; i < COUNT(raws); i++)
         close(raws[i].fd);

@@ -97,7 +97,7 @@ static void op(void *context, const struct kv_argument *arguments, uint32_t coun
                struct script_flags flags, struct buffer *answer)
 {
     (void)context, (void)arguments, (void)count, (void)flags;
-    answer_put(answer, &(struct kv_reply){ .type = KV_REPLY_NULL });
+    stored_reply_put(answer, &(struct kv_reply){ .type = KV_REPLY_NULL });
 }
 
 static uint64_t count_looks(void *context)
@@ -120,7 +120,7 @@ static const char *run_for(struct scripts *scripts, const char *source, uint64_t
     static char text[8192];
     uint64_t looks = 0;
     struct script_budget budget = {
-        .now_ns = count_looks, .context = &looks, .until_ns = looks_max, .answer_bytes = sizeof text
+        .now_ns = count_looks, .context = &looks, .until_ns = looks_max, .reply_bytes = sizeof text
     };
     const struct script script = { .source = (const uint8_t *)source,
                                    .source_size = (uint32_t)strlen(source),
@@ -129,7 +129,7 @@ static const char *run_for(struct scripts *scripts, const char *source, uint64_t
     struct kv_reply piece;
 
     scripts_run(scripts, &script, &answer);
-    (void)answer_piece(buffer_front(&answer), answer.size, &piece);
+    (void)stored_reply_first(buffer_front(&answer), answer.size, &piece);
     if (piece.size > 0)
         snprintf(text, sizeof text, "%.*s", (int)piece.size, (const char *)piece.bytes);
     else

@@ -115,7 +115,7 @@ static uint64_t now_ns(void *context)
 static char *ask_ours(const char *source, const struct kv_argument *arguments, uint32_t count)
 {
     const struct script_host host = { 0 };
-    struct script_budget budget = { .now_ns = now_ns, .answer_bytes = 64u << 20 };
+    struct script_budget budget = { .now_ns = now_ns, .reply_bytes = 64u << 20 };
     const struct script script = {
         .source = (const uint8_t *)source,
         .source_size = (uint32_t)strlen(source),
@@ -129,7 +129,7 @@ static char *ask_ours(const char *source, const struct kv_argument *arguments, u
 
     ck_assert_ptr_nonnull(scripts);
     scripts_run(scripts, &script, &answer);
-    (void)answer_piece(buffer_front(&answer), answer.size, &piece);
+    (void)stored_reply_first(buffer_front(&answer), answer.size, &piece);
     char *text = strndup((const char *)piece.bytes, piece.size);
     buffer_release(&answer);
     scripts_free(scripts);

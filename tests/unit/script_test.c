@@ -35,35 +35,38 @@ static void op(void *context, const struct kv_argument *arguments, uint32_t coun
 
     host->calls++;
     if (is(&arguments[0], "set") && flags.reads_only) {
-        answer_put_error(answer, "ERR Write commands are not allowed from read-only scripts.");
+        stored_reply_put_error(answer,
+                               "ERR Write commands are not allowed from read-only scripts.");
     } else if (is(&arguments[0], "set") && count == 3) {
         snprintf(host->value, sizeof host->value, "%.*s", (int)arguments[2].size,
                  (const char *)arguments[2].bytes);
-        answer_put(answer, &ok);
+        stored_reply_put(answer, &ok);
     } else if (is(&arguments[0], "get")) {
-        answer_put(answer, &(struct kv_reply){ .type = host->value[0] == '\0' ? KV_REPLY_NULL
-                                                                              : KV_REPLY_BYTES,
-                                               .bytes = (const uint8_t *)host->value,
-                                               .size = (uint32_t)strlen(host->value) });
+        stored_reply_put(
+            answer,
+            &(struct kv_reply){ .type = host->value[0] == '\0' ? KV_REPLY_NULL : KV_REPLY_BYTES,
+                                .bytes = (const uint8_t *)host->value,
+                                .size = (uint32_t)strlen(host->value) });
     } else if (is(&arguments[0], "many")) {
-        answer_put(answer, &(struct kv_reply){ .type = KV_REPLY_ARRAY, .number = 2 });
-        answer_put(answer, &(struct kv_reply){ .type = KV_REPLY_NUMBER, .number = 7 });
-        answer_put(answer, &(struct kv_reply){ .type = KV_REPLY_NULL });
+        stored_reply_put(answer, &(struct kv_reply){ .type = KV_REPLY_ARRAY, .number = 2 });
+        stored_reply_put(answer, &(struct kv_reply){ .type = KV_REPLY_NUMBER, .number = 7 });
+        stored_reply_put(answer, &(struct kv_reply){ .type = KV_REPLY_NULL });
     } else if (is(&arguments[0], "map")) {
-        answer_put(answer, &(struct kv_reply){ .type = KV_REPLY_MAP, .number = 1 });
-        answer_put(answer, &(struct kv_reply){ .type = KV_REPLY_NUMBER, .number = 7 });
-        answer_put(answer, &(struct kv_reply){ .type = KV_REPLY_NUMBER, .number = 8 });
+        stored_reply_put(answer, &(struct kv_reply){ .type = KV_REPLY_MAP, .number = 1 });
+        stored_reply_put(answer, &(struct kv_reply){ .type = KV_REPLY_NUMBER, .number = 7 });
+        stored_reply_put(answer, &(struct kv_reply){ .type = KV_REPLY_NUMBER, .number = 8 });
     } else if (is(&arguments[0], "work")) {
         host->clock_ns += 10 * MS;
         (void)script_spend(&host->budget, SCRIPT_STEPS_A_LOOK);
     } else if (is(&arguments[0], "look")) { /* ten times more at most */
         host->budget.until_ns = host->clock_ns + 10;
     } else {
-        answer_put(answer, &(struct kv_reply){ .type = KV_REPLY_ERROR, .error = KV_NOT_A_NUMBER });
+        stored_reply_put(answer,
+                         &(struct kv_reply){ .type = KV_REPLY_ERROR, .error = KV_NOT_A_NUMBER });
         return;
     }
     if (answer->size == 0)
-        answer_put(answer, &ok);
+        stored_reply_put(answer, &ok);
 }
 
 static uint64_t now_ns(void *context)
@@ -126,10 +129,10 @@ static void answer_of(struct host *host, const char *source, struct told *told)
             .now_ns = budget->now_ns,
             .context = host,
             .until_ns = budget->now_ns(host) + 100 * MS,
-            .answer_bytes = 1u << 20,
+            .reply_bytes = 1u << 20,
         };
     scripts_run(host->scripts, &script, &answer);
-    answer_tell(buffer_front(&answer), answer.size, &listener);
+    stored_reply_send(buffer_front(&answer), answer.size, &listener);
     buffer_release(&answer);
     for (char *at = strstr(told->text, "%20"); at != NULL; at = strstr(at, "%20")) {
         *at = ' ';
@@ -480,7 +483,7 @@ static void answer_in_slices(struct host *host, void (*pause)(void *), const cha
         .on_late = on_late,
         .pause = pause,
         .context = host,
-        .answer_bytes = 100,
+        .reply_bytes = 100,
     };
     host->keeps_budget = true;
     answer_of(host, source, told);
@@ -568,10 +571,10 @@ START_TEST(a_table_within_itself_has_an_end)
 
     host_start(&host);
     host.budget.until_ns = UINT64_MAX;
-    host.budget.answer_bytes = 1u << 20;
+    host.budget.reply_bytes = 1u << 20;
     scripts_run(host.scripts, &script, &answer);
     for (size_t at = 0; at < answer.size;)
-        at += answer_piece(buffer_front(&answer) + at, answer.size - at, &piece);
+        at += stored_reply_first(buffer_front(&answer) + at, answer.size - at, &piece);
     ck_assert_int_eq(piece.type, KV_REPLY_ERROR_TEXT);
     buffer_release(&answer);
     scripts_free(host.scripts);

@@ -13,7 +13,7 @@ static uint64_t now_ns(void *context)
 static bool answer_has(const char *source, const char *text)
 {
     struct scripts *scripts = scripts_new(&(struct script_host){ 0 }, 1 << 24);
-    struct script_budget budget = { .now_ns = now_ns, .answer_bytes = 1 << 20 };
+    struct script_budget budget = { .now_ns = now_ns, .reply_bytes = 1 << 20 };
     const struct script script = { (const uint8_t *)source, (uint32_t)strlen(source),
                                    .budget = &budget };
     struct buffer answer = { 0 };

@@ -390,7 +390,7 @@ const char *acl_check_command(const struct command *command, const struct comman
                               struct command_scratch *scratch)
 {
     static const char front[] = "NOPERM this user has no permissions to run the '";
-    const struct acl *acl = input->rights;
+    const struct acl *acl = input->acl;
 
     if (acl == NULL || acl->may_all || (command->flags & COMMAND_NO_AUTH) != 0)
         return NULL;

@@ -44,7 +44,7 @@ static uint32_t cut(struct client *client, const uint8_t *bytes, const struct re
  * connection. */
 static enum step end_with_error(struct client *client, const char *text)
 {
-    if (!input_may_answer(client))
+    if (!input_may_reply(client))
         return STEP_WAITS;
     client->clients->stats.malformed++;
     session_reply_error(client, text);
@@ -63,7 +63,7 @@ static void note_denied(struct client *client, const char *error)
 
 static enum step refuse(struct client *client, const char *error)
 {
-    if (!input_may_answer(client))
+    if (!input_may_reply(client))
         return STEP_WAITS;
     note_denied(client, error);
     client->clients->stats.malformed++;
@@ -77,7 +77,7 @@ static enum step refuse_exec(struct client *client, const char *error)
 {
     char text[512];
 
-    if (!input_may_answer(client))
+    if (!input_may_reply(client))
         return STEP_WAITS;
     note_denied(client, error);
     client->clients->stats.malformed++;
@@ -95,7 +95,7 @@ static enum step refuse_select(struct client *client, const struct command_input
 {
     int64_t database;
 
-    if (!input_may_answer(client))
+    if (!input_may_reply(client))
         return STEP_WAITS;
     client->session->select_failed = input->count != 2 ||
                                      !argument_number(&input->arguments[1], &database) ||
@@ -112,8 +112,8 @@ static const char *why_not_here(const struct client *client, const struct comman
     /* Allow MULTI: if it were refused, commands after a queued SELECT 0 would run outside the
      * transaction. */
     bool is_harmless = (command->flags & COMMAND_NO_AUTH) != 0 ||
-                       command->answer == session_select || command->answer == session_multi ||
-                       command->answer == session_discard;
+                       command->handler == session_select || command->handler == session_multi ||
+                       command->handler == session_discard;
 
     if (session_is_subscriber(session) && session->version == RESP_2 &&
         (command->flags & COMMAND_SUBSCRIBER) == 0) {
@@ -138,17 +138,17 @@ static enum step collect(struct client *client, const struct command *command,
     struct command_scratch *scratch = &client->clients->redis->memory.scratch;
     struct request request = { 0 };
 
-    if (!input_may_answer(client))
+    if (!input_may_reply(client))
         return STEP_WAITS;
     if ((command->flags & COMMAND_NO_MULTI) != 0)
         return refuse(client, "ERR Command not allowed inside a transaction");
     const char *error = session_check_subcommand(command, input, scratch);
-    if (error == NULL && command->answer == session_select) /* else later commands would run */
+    if (error == NULL && command->handler == session_select) /* else later commands would run */
         error =
             session_try_database(client, &input->arguments[1], &client->session->queued_database);
     if (error != NULL)
         return refuse(client, error);
-    if (session_answers(command, input) && command->make == NULL) {
+    if (session_handles(command, input) && command->make == NULL) {
         session_queue_own(client, input);
         return STEP_DONE;
     }
@@ -171,7 +171,7 @@ static bool comes_too_early(const struct clients *clients, const struct command 
 
     if (clients->level_soon <= clients->level || clients->is_stopped)
         return false;
-    bool selects = command->answer == session_select && input->count == 2 &&
+    bool selects = command->handler == session_select && input->count == 2 &&
                    argument_number(&input->arguments[1], &database) && database > 0 &&
                    database < KV_DATABASES;
     uint32_t level = selects ? ENTRY_LEVEL_DATABASES : kv_opcode_level((uint32_t)command->opcode);
@@ -186,8 +186,8 @@ static enum step execute(struct client *client, const struct command *command,
 
     if (client->session->is_in_multi && (command->flags & COMMAND_AT_ONCE) == 0)
         return collect(client, command, input);
-    if (session_answers(command, input))
-        return session_answer_here(client, command, input);
+    if (session_handles(command, input))
+        return session_run_handler(client, command, input);
     scratch->wait_ms = -1;
     const char *error = command_make(command, input, scratch, &request);
     if (error != NULL)
@@ -225,7 +225,7 @@ static enum step take(struct client *client, const uint8_t *bytes, const struct 
         .database = client->session->is_in_multi ? client->session->queued_database
                                                  : client->session->database,
         .level = clients->level,
-        .rights = client->acl,
+        .acl = client->acl,
         .steps = &clients->owner.steps,
     };
 
@@ -247,11 +247,11 @@ static enum step take(struct client *client, const uint8_t *bytes, const struct 
         error = why_not_here(client, command, &memory->scratch);
     if (error == NULL)
         return execute(client, command, &input);
-    if (command != NULL && command->answer == session_watch)
-        client->session->is_watch_refused |= input_may_answer(client);
-    if (command != NULL && command->answer == session_select)
+    if (command != NULL && command->handler == session_watch)
+        client->session->is_watch_refused |= input_may_reply(client);
+    if (command != NULL && command->handler == session_select)
         return refuse_select(client, &input, error);
-    bool is_exec = command != NULL && command->answer == session_exec;
+    bool is_exec = command != NULL && command->handler == session_exec;
     return is_exec ? refuse_exec(client, error) : refuse(client, error);
 }
 
@@ -267,7 +267,7 @@ __attribute__((cold)) static enum step refuse_large(struct client *client, const
     char text[RESP_TEXT_MAX];
     const char *error = text;
 
-    if (!input_may_answer(client))
+    if (!input_may_reply(client))
         return STEP_WAITS;
     if (parsed->status == RESP_TOO_LONG)
         snprintf(text, sizeof text, "ERR a value has at most %" PRIu32 " bytes here (ValueBytes)",
@@ -283,9 +283,9 @@ __attribute__((cold)) static enum step refuse_large(struct client *client, const
         command = command_find(&name);
     }
     session->rest = parsed->rest;
-    session->is_watch_refused |= command != NULL && command->answer == session_watch;
-    session->select_failed |= command != NULL && command->answer == session_select;
-    bool is_exec = command != NULL && command->answer == session_exec;
+    session->is_watch_refused |= command != NULL && command->handler == session_watch;
+    session->select_failed |= command != NULL && command->handler == session_select;
+    bool is_exec = command != NULL && command->handler == session_exec;
     return is_exec ? refuse_exec(client, error) : refuse(client, error);
 }
 

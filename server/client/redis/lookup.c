@@ -146,7 +146,7 @@ const char *command_make(const struct command *command, const struct command_inp
 {
     const char *error = make(command, input, scratch, request);
 
-    return error != NULL ? error : acl_check_op(input->rights, command, scratch, request);
+    return error != NULL ? error : acl_check_op(input->acl, command, scratch, request);
 }
 
 /* Like Redis, shows at most this many bytes of the arguments, with quotes and spaces. */

@@ -59,7 +59,7 @@ struct command_input {
     int64_t random;              /* an arbitrary number, different for consecutive requests */
     uint32_t database;           /* selected by the connection or the script */
     uint32_t level;              /* the cluster's feature level (server/entry.h) */
-    const struct acl *rights;    /* of the user (acl.h); NULL: everything is allowed */
+    const struct acl *acl;       /* of the user (acl.h); NULL: everything is allowed */
     struct steps *steps;         /* may be NULL */
 };
 
@@ -72,14 +72,14 @@ static inline bool command_has(const struct command_input *input, uint32_t i)
 }
 
 struct client;
-typedef enum step session_answer(struct client *client, const struct command_input *input);
+typedef enum step session_handler(struct client *client, const struct command_input *input);
 
 struct command {
     const char *name;  /* lower case */
     const char *words; /* syntax.h */
     /* Answers without the store: the whole command if there is no opcode, otherwise some of its
      * subcommands. */
-    session_answer *answer;
+    session_handler *handler;
     const struct subcommand *subcommands; /* session.h; NULL: none */
     int opcode;                           /* the op that it makes: enum kv_opcode */
     uint32_t flags;

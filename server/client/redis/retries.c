@@ -9,7 +9,7 @@
 
 /* -- Closing between two pipelines ------------------------------------------------------------- */
 
-static bool has_answered_all(const struct client *client)
+static bool has_replied_to_all(const struct client *client)
 {
     return client->outstanding == 0 && client->input_end == client->input_start &&
            client->output.size == 0;
@@ -43,7 +43,7 @@ static void look(struct client *client)
     struct retries *retries = &client->session->retries;
     const bool is_leaderless = client->clients->redis->why_leaderless != NULL;
     const bool is_busy =
-        !has_answered_all(client) || client->is_readable || is_in_transaction(client->session);
+        !has_replied_to_all(client) || client->is_readable || is_in_transaction(client->session);
 
     list_remove(&retries->in_leaving);
     if (client->is_ending || (!retries->is_refusing && !is_leaderless))
@@ -104,7 +104,7 @@ static bool is_blocking_pop(const struct request *request)
 
 void retries_on_receive(struct client *client)
 {
-    if (client->session != NULL && has_answered_all(client))
+    if (client->session != NULL && has_replied_to_all(client))
         client->session->retries.has_written = false;
 }
 

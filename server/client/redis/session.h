@@ -114,13 +114,13 @@ void session_reply_error(struct client *client, const char *text); /* "ERR …" 
 
 /* These handle commands that need no request to the node, or make it themselves. Nothing else is
  * pending. When they return, the command is answered or its request is passed to the node. */
-session_answer session_ping, session_echo, session_hello, session_auth, session_select;
-session_answer session_quit, session_reset, session_time, session_function, session_cluster;
-session_answer session_multi, session_exec, session_discard, session_watch, session_unwatch;
-session_answer session_wait;
+session_handler session_ping, session_echo, session_hello, session_auth, session_select;
+session_handler session_quit, session_reset, session_time, session_function, session_cluster;
+session_handler session_multi, session_exec, session_discard, session_watch, session_unwatch;
+session_handler session_wait;
 /* These ask the node for the lines of status or members. session_put_status() or
  * session_put_members() then answers the command, before this returns. */
-session_answer session_ask_status, session_ask_members, session_ask_sentinel;
+session_handler session_ask_status, session_ask_members, session_ask_sentinel;
 /* For commands that always have the same reply and change nothing: makes an op that returns it
  * (struct command, `make`). */
 const char *session_make_constant(const struct command *command, const struct command_input *input,
@@ -139,7 +139,7 @@ extern const char session_bad_name[];
 struct subcommand {
     const char *name;
     int arity; /* as for a command; counts both names */
-    session_answer *run;
+    session_handler *run;
 };
 /* Checks the subcommand and the number of its arguments before anything is done, as Redis does.
  * Returns NULL or an error. */
@@ -147,16 +147,16 @@ const char *session_check_subcommand(const struct command *command,
                                      const struct command_input *input,
                                      struct command_scratch *scratch);
 /* Checks and runs a subcommand. */
-session_answer session_run_subcommand;
+session_handler session_run_subcommand;
 /* Refuses an unknown subcommand, or answers HELP with the command's summary. */
-session_answer session_refuse_subcommand;
+session_handler session_refuse_subcommand;
 
 /* Whether this layer answers the command with this subcommand, and not the store. */
-bool session_answers(const struct command *command, const struct command_input *input);
+bool session_handles(const struct command *command, const struct command_input *input);
 
 /* -- command.c: COMMAND --------------------------------------------------------------- */
 
-session_answer session_describe;
+session_handler session_describe;
 extern const struct subcommand session_command[];
 
 /* -- acl.c: ACL ------------------------------------------------------------------------ */
@@ -164,7 +164,7 @@ extern const struct subcommand session_command[];
 extern const struct subcommand session_acl[];
 /* Runs a command that this layer answers, once the node knows enough of the users for it
  * (client_await_users()). */
-enum step session_answer_here(struct client *client, const struct command *command,
+enum step session_run_handler(struct client *client, const struct command *command,
                               const struct command_input *input);
 /* -- client.c: CLIENT ------------------------------------------------------------------ */
 

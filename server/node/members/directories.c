@@ -150,7 +150,7 @@ enum peers_verdict node_on_hello(void *context, uint32_t id, uint64_t incarnatio
     return PEERS_OTHER_DIRECTORY;
 }
 
-bool node_answers_count(struct node *node, uint32_t id)
+bool node_replies_count(struct node *node, uint32_t id)
 {
     const struct member *member = members_find(&node->members.now, id);
 
@@ -226,10 +226,10 @@ bool node_accepts_message(struct node *node, const struct raft_message *message)
     case RAFT_VOTE:
         return node_may_elect(node) || is_directory(message->vote.directory, node->incarnation);
     case RAFT_VOTE_REPLY:
-        return node_may_elect(node) && node_answers_count(node, message->from) &&
+        return node_may_elect(node) && node_replies_count(node, message->from) &&
                !(message->vote_reply.pre_vote && waits_for_all(node));
     case RAFT_APPEND_REPLY:
-        return node_answers_count(node, message->from);
+        return node_replies_count(node, message->from);
     default:
         return true;
     }

@@ -38,7 +38,7 @@ bool node_has_named_directory(struct node *node, uint32_t id);
 bool node_accepts_message(struct node *node, const struct raft_message *message);
 /* Whether the node's answers count: its log has the same history as ours, and its directory is the
  * listed one. */
-bool node_answers_count(struct node *node, uint32_t id);
+bool node_replies_count(struct node *node, uint32_t id);
 /* Keeps what a node had acknowledged to us before it restarted, with a directory of this
  * incarnation. Call it before Raft and `known` are updated. */
 void node_keep_acknowledged(struct node *node, struct node_known *known, uint64_t incarnation);

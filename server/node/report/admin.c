@@ -162,7 +162,7 @@ static bool is_open(const struct admin_caller *caller, const struct http_request
 
 /* Asks for a user if the port of clients would. */
 static enum clients_admission admit(struct node *node, const struct admin_caller *caller,
-                                    const struct http_request *request, uint64_t *answer_ns)
+                                    const struct http_request *request, uint64_t *reply_ns)
 {
     struct kv_argument user, password;
     struct http_login login;
@@ -178,7 +178,7 @@ static enum clients_admission admit(struct node *node, const struct admin_caller
         visitor.password = &password;
     }
     enum clients_admission admission = clients_admit(node->clients, &visitor);
-    *answer_ns = visitor.answer_ns;
+    *reply_ns = visitor.reply_ns;
     return admission;
 }
 
@@ -188,7 +188,7 @@ struct refusal {
 };
 
 static struct refusal judge(struct node *node, const struct admin_caller *caller,
-                            const struct http_request *request, uint64_t *answer_ns)
+                            const struct http_request *request, uint64_t *reply_ns)
 {
     static const struct refusal needs_tls = { 403, "this needs TLS: ask https://, not http://\n" };
     static const struct refusal refusals[] = {
@@ -204,21 +204,21 @@ static struct refusal judge(struct node *node, const struct admin_caller *caller
         return refusals[CLIENTS_ADMITTED];
     if (caller->tls == NULL && node_client_limits(node).needs_tls)
         return needs_tls; /* whatever the password: it was sent for all to read */
-    return refusals[admit(node, caller, request, answer_ns)];
+    return refusals[admit(node, caller, request, reply_ns)];
 }
 
 static bool on_request(void *context, const struct admin_caller *caller,
                        const struct http_request *request, struct admin_answer *answer)
 {
-    uint64_t answer_ns = 0;
-    const struct refusal refusal = judge(context, caller, request, &answer_ns);
+    uint64_t reply_ns = 0;
+    const struct refusal refusal = judge(context, caller, request, &reply_ns);
 
     if (refusal.status != 0)
         *answer =
             (struct admin_answer){ refusal.status, plain, refusal.why, strlen(refusal.why), 0 };
     else if (!give_page(context, request, answer))
         return false;
-    answer->send_ns = answer_ns;
+    answer->send_ns = reply_ns;
     return true;
 }
 

@@ -92,8 +92,8 @@ static struct kv_cost cost_ahead(const struct node *node)
     const struct node_pending *state = &node->pending;
 
     return (struct kv_cost){
-        .memory_bytes = node_bytes_ahead(node) + state->grown + state->grown_before,
-        .pel_bytes = (state->given + state->given_before) * KV_PEL_ENTRY_BYTES,
+        .memory_bytes = node_bytes_ahead(node) + state->memory_bytes + state->memory_bytes_before,
+        .pel_bytes = (state->pel_entries + state->pel_entries_before) * KV_PEL_ENTRY_BYTES,
     };
 }
 
@@ -176,7 +176,7 @@ static struct kv_cost cost_of_record(const struct node *node, const struct clien
             .memory_bytes = record->type == KV_RECORD_DELETE ? 0 : kv_record_size(record),
             .longest = record->value_size,
         };
-    if (node->pending.collection == 0 && !kv_op_copies(record->op))
+    if (node->pending.moved_weight == 0 && !kv_op_copies(record->op))
         return cost_of(node, client, request);
     const struct kv_in_flight in_flight = node_in_flight(node);
     kv_op_cost(node->kv, record->op, &in_flight, &cost);

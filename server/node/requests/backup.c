@@ -31,7 +31,7 @@ static bool is_due(const struct node *node)
 {
     const struct node_backup *backup = &node->backup;
 
-    return backup->client != NULL && backup->is_answered && newest_snapshot(node) >= backup->index;
+    return backup->client != NULL && backup->has_index && newest_snapshot(node) >= backup->index;
 }
 
 /* Requests a ReadIndex for the backup; without a leader, that fails after a while. Returns false
@@ -43,11 +43,11 @@ static bool ask_leader(struct node *node)
     backup->read_index = node->reads.last;
     backup->index = node->applied_index;
     backup->is_confirmed = false;
-    backup->is_answered = !node_probe_read(node);
-    return !backup->is_answered;
+    backup->has_index = !node_probe_read(node);
+    return !backup->has_index;
 }
 
-static void answer(struct node *node, const struct reply *reply)
+static void end_with_reply(struct node *node, const struct reply *reply)
 {
     struct client *client = node->backup.client;
 
@@ -62,7 +62,7 @@ static void refuse(struct node *node, enum reply_error error, const char *why)
 
     node->counters.no_space += error == REPLY_NO_SPACE;
     node->counters.unavailable += error == REPLY_UNAVAILABLE;
-    answer(node, &reply);
+    end_with_reply(node, &reply);
 }
 
 static void fail(struct node *node, int code, const char *why)
@@ -75,9 +75,9 @@ static void poll_read_index(struct node *node)
     struct node_backup *backup = &node->backup;
     uint64_t index;
 
-    if (backup->is_answered || !node_find_read_index(node, backup->read_index, &index))
+    if (backup->has_index || !node_find_read_index(node, backup->read_index, &index))
         return;
-    backup->is_answered = true;
+    backup->has_index = true;
     backup->is_confirmed = index != 0;
     if (index > backup->index)
         backup->index = index;
@@ -92,7 +92,7 @@ static bool must_ask_again(const struct node *node)
     const struct node_backup *backup = &node->backup;
     bool has_leader = node->raft.leader != RAFT_NODE_NONE;
 
-    if (!backup->is_answered)
+    if (!backup->has_index)
         return false;
     return backup->is_confirmed ? !has_leader && node->applied_index < backup->index : has_leader;
 }
@@ -118,7 +118,7 @@ static void go_on(struct node *node, int code, const struct error *error)
     logger_write(&node->logger, backup->is_confirmed ? LOGGER_INFO : LOGGER_WARN, "backup made",
                  "name=%s index=%" PRIu64 " missing=%s", backup->name, reply.version,
                  backup->is_confirmed ? "none" : "\"newer writes, perhaps: there is no leader\"");
-    answer(node, &reply);
+    end_with_reply(node, &reply);
 }
 
 static void keep(struct node *node)
@@ -178,7 +178,7 @@ void node_backup_turn(struct node *node)
         (void)ask_leader(node);
     else if (is_due(node))
         keep(node);
-    else if (node->backup.is_answered && node->applied_index >= node->backup.index)
+    else if (node->backup.has_index && node->applied_index >= node->backup.index)
         (void)node_snapshot_ask(node); /* does nothing if a snapshot is in progress */
 }
 

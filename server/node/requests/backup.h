@@ -12,7 +12,7 @@ struct node;
 struct node_backup {
     struct client *client; /* the operator's connection; NULL: no backup is in progress */
     uint64_t read_index;   /* the number of the backup's ReadIndex request */
-    bool is_answered;
+    bool has_index;
     bool is_confirmed; /* a leader gave the index; otherwise acknowledged writes may be missing */
     /* the log index that the snapshot must cover; later, the last index that it covers */
     uint64_t index;

@@ -56,14 +56,14 @@ static enum client_verdict take_read_index(struct node *node, struct client *cli
     struct raft_event event = { .type = RAFT_PEER_READS, .reader = { from, request->term } };
 
     if (request->term == 0 || from == node->self->id || client_outstanding(client) > 0 ||
-        !node_answers_count(node, from))
+        !node_replies_count(node, from))
         return take_read(node, client, request);
     node_step(node, &event, NULL);
     if (node->effects.read_index == 0)
         return take_read(node, client, request);
     node_reply_read_index(node, client, node->effects.read_index);
-    client_answer(client, request, NULL);
-    return CLIENT_ANSWERED;
+    client_reply(client, request, NULL);
+    return CLIENT_REPLIED;
 }
 
 static enum client_verdict take_op(struct node *node, struct client *client,

@@ -66,8 +66,8 @@ void node_fail_pending(struct node *node, const char *why)
     node_leader_queue_dropped(node);
     state->round_first = state->round_last;
     state->batch_first = ++state->batch_last;
-    state->grown_before = state->work_before = state->given_before = 0;
-    state->added_before = state->collection = 0;
+    state->memory_bytes_before = state->work_before = state->pel_entries_before = 0;
+    state->page_bytes_before = state->moved_weight = 0;
     node_clear_batch(state);
     if (node->large.is_taken)
         node_drop_large(node);

@@ -11,8 +11,8 @@ enum client_verdict node_read_frozen(struct node *node, struct client *client,
     node->counters.reads++;
     kv_ask(kv_frozen_store(client_frozen(client)), &request->op, 0,
            request->noreply ? NULL : &listener);
-    client_answer(client, request, NULL);
-    return CLIENT_ANSWERED;
+    client_reply(client, request, NULL);
+    return CLIENT_REPLIED;
 }
 
 /* A TYPE op with `is_for_this_node` always comes from RAFTKV.FREEZE. */

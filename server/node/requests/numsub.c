@@ -87,7 +87,7 @@ static void send_counts(struct node *node, uint32_t to, const struct peer_numsub
     clients_add_subscriber_counts(node->clients, &numsub);
     for (uint32_t i = 0; i < numsub.count; i++)
         store_u32(bytes + sizeof(uint32_t) * i, numsub.subscribers[i]);
-    reply.is_answer = true;
+    reply.is_reply = true;
     reply.size = (uint32_t)sizeof(uint32_t) * request->count;
     reply.bytes = bytes;
     peers_send_numsub(node->peers, to, &reply);
@@ -101,7 +101,7 @@ void node_on_numsub(void *context, uint32_t from, const struct peer_numsub *mess
     struct node_numsub *numsub = &node->numsub;
     struct node_known *known = node_known(node, from);
 
-    if (!message->is_answer) {
+    if (!message->is_reply) {
         send_counts(node, from, message);
         return;
     }

@@ -62,7 +62,7 @@ void node_reply_to_script(struct node *node, const struct pending_list *list,
     uint32_t front = load_u32(bytes);
 
     if (!pending->noreply)
-        answer_tell(bytes + front, pending->size - front, &listener);
+        stored_reply_send(bytes + front, pending->size - front, &listener);
     node_complete_streamed(node, pending);
 }
 
@@ -137,13 +137,13 @@ static void count_record(struct node_pending *state, size_t size, const struct k
     if (state->element_size_max < cost->element)
         state->element_size_max = cost->element;
     state->takes_values |= cost->takes;
-    state->grown += cost->memory_bytes > size ? cost->memory_bytes - size : 0;
+    state->memory_bytes += cost->memory_bytes > size ? cost->memory_bytes - size : 0;
     state->work += cost->work;
-    state->given += cost->pel_entries;
-    state->added += cost->page_bytes;
-    state->collection += cost->moved_weight;
+    state->pel_entries += cost->pel_entries;
+    state->page_bytes += cost->page_bytes;
+    state->moved_weight += cost->moved_weight;
     if (cost->moved_weight > 0)
-        state->collection_batch = state->batch_last;
+        state->moved_weight_batch = state->batch_last;
     state->commands++;
 }
 
@@ -257,18 +257,18 @@ static struct kv_in_flight in_flight(const struct node *node)
 {
     const struct node_pending *state = &node->pending;
     const uint64_t last = node->raft.last_index;
-    uint64_t grown = state->size + state->grown + state->grown_before;
+    uint64_t memory_bytes = state->size + state->memory_bytes + state->memory_bytes_before;
 
     if (last > node->applied_index)
-        grown += storage_span(node->storage, node->applied_index + 1, last);
+        memory_bytes += storage_span(node->storage, node->applied_index + 1, last);
     return (struct kv_in_flight){
         .longest = state->value_size_max,
         .takes = state->takes_values,
-        .memory_bytes = grown,
-        .pel_entries = state->given + state->given_before,
+        .memory_bytes = memory_bytes,
+        .pel_entries = state->pel_entries + state->pel_entries_before,
         .element = state->element_size_max,
-        .page_bytes = state->added + state->added_before,
-        .moved_weight = state->collection,
+        .page_bytes = state->page_bytes + state->page_bytes_before,
+        .moved_weight = state->moved_weight,
     };
 }
 
@@ -304,7 +304,7 @@ void node_await_entry(struct node *node, struct client *client, const struct req
     pending.is_write = true;
     (void)pending_list_add(&batch->requests, &pending);
     batch->members = (struct group_members){ 0 };
-    batch->grown = batch->work = batch->given = batch->added = 0;
+    batch->memory_bytes = batch->work = batch->pel_entries = batch->page_bytes = 0;
     batch->index = node->raft.last_index;
     batch->proposed_ns = node->now_ns;
     client_set_cookie(client, state->batch_last++);
@@ -314,7 +314,7 @@ void node_clear_batch(struct node_pending *state)
 {
     state->commands = 0;
     state->size = 0;
-    state->grown = state->work = state->given = state->added = 0;
+    state->memory_bytes = state->work = state->pel_entries = state->page_bytes = 0;
     state->overtaking = state->sources = 0;
 }
 
@@ -370,16 +370,16 @@ void node_propose_batch(struct node *node)
     batch->proposed_ns = node->now_ns;
     batch->requests = state->requests;
     state->requests = pending_spares_take(&state->spares);
-    state->grown += kv_cost_of_copies(state->sources, state->overtaking);
-    batch->grown = state->grown;
+    state->memory_bytes += kv_cost_of_copies(state->sources, state->overtaking);
+    batch->memory_bytes = state->memory_bytes;
     batch->work = state->work;
-    batch->given = state->given;
-    batch->added = state->added;
+    batch->pel_entries = state->pel_entries;
+    batch->page_bytes = state->page_bytes;
     batch->members = node->group.members;
-    state->grown_before += state->grown;
+    state->memory_bytes_before += state->memory_bytes;
     state->work_before += state->work;
-    state->given_before += state->given;
-    state->added_before += state->added;
+    state->pel_entries_before += state->pel_entries;
+    state->page_bytes_before += state->page_bytes;
     state->batch_last++;
 
     node->counters.batches++;
@@ -424,15 +424,16 @@ struct pending_list *node_end_batch(struct node *node)
     struct node_pending *state = &node->pending;
     struct node_batch *batch = &state->batches[state->batch_first % NODE_BATCHES_MAX];
 
-    assert(state->grown_before >= batch->grown);
+    assert(state->memory_bytes_before >= batch->memory_bytes);
     pending_spares_give(&state->spares, &batch->requests);
-    state->grown_before -= batch->grown;
+    state->memory_bytes_before -= batch->memory_bytes;
     state->work_before -= batch->work;
-    state->given_before -= batch->given;
-    state->added_before -= batch->added;
+    state->pel_entries_before -= batch->pel_entries;
+    state->page_bytes_before -= batch->page_bytes;
     /* A later batch may move or copy the elements that this batch has added to another key. */
-    state->collection =
-        state->collection_batch <= state->batch_first ? 0 : state->collection + batch->added;
+    state->moved_weight = state->moved_weight_batch <= state->batch_first
+                              ? 0
+                              : state->moved_weight + batch->page_bytes;
     state->batch_first++;
     node_group_passed(node, batch->members);
     return &batch->after;

@@ -41,9 +41,9 @@ struct node_batch {
     uint64_t index;
     uint64_t proposed_ns;
     /* bytes that the batch may add to the store, beyond its records' own size */
-    uint64_t grown;
+    uint64_t memory_bytes;
     /* sums of `work`, `pel_entries` (given) and `page_bytes` (added) of the ops' struct kv_cost */
-    uint64_t work, given, added;
+    uint64_t work, pel_entries, page_bytes;
     struct group_members members;
     struct pending_list requests, after;
 };
@@ -67,7 +67,7 @@ struct node_pending {
     struct shared *proposed;
     uint32_t commands;
     /* the costs of the turn's batch so far, as in struct node_batch */
-    uint64_t grown, work, given, added;
+    uint64_t memory_bytes, work, pel_entries, page_bytes;
     /* Scripts come first in the entry, so ops that were admitted earlier may copy what the
      * scripts add to keys. `overtaking` is the size of those additions, and `sources` counts the
      * keys that the ops copy from. */
@@ -84,10 +84,10 @@ struct node_pending {
     /* some write since the ring was last empty moves values to other keys (kv_cost.takes) */
     bool takes_values;
     /* sums over all proposed, unapplied batches */
-    uint64_t grown_before, work_before, given_before, added_before;
+    uint64_t memory_bytes_before, work_before, pel_entries_before, page_bytes_before;
     /* `moved_weight` of struct kv_in_flight: the weight of the elements that writes in flight may
-     * copy or move to other keys. It holds until the batch `collection_batch` is applied. */
-    uint64_t collection, collection_batch;
+     * copy or move to other keys. It holds until the batch `moved_weight_batch` is applied. */
+    uint64_t moved_weight, moved_weight_batch;
     struct node_round rounds[NODE_ROUNDS_MAX]; /* a ring; the last round still collects reads */
     uint64_t round_first, round_last;
     uint64_t ticket_last, ticket_confirmed; /* see node_confirm_leader() */

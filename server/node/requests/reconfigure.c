@@ -492,6 +492,6 @@ enum client_verdict node_take_transfer(struct node *node, struct client *client,
     }
     if (text != NULL)
         return node_refuse(client, request, REPLY_REFUSED, text, &node->counters.refused_changes);
-    client_answer(client, request, &reply);
-    return CLIENT_ANSWERED;
+    client_reply(client, request, &reply);
+    return CLIENT_REPLIED;
 }

@@ -10,8 +10,8 @@ enum client_verdict node_reply_in_order(struct client *client, const struct requ
 {
     if (client_outstanding(client) != 0)
         return CLIENT_LATER;
-    client_answer(client, request, reply);
-    return CLIENT_ANSWERED;
+    client_reply(client, request, reply);
+    return CLIENT_REPLIED;
 }
 
 enum client_verdict node_refuse(struct client *client, const struct request *request,
@@ -20,9 +20,9 @@ enum client_verdict node_refuse(struct client *client, const struct request *req
     struct reply reply = { .type = REPLY_ERROR, .error = error, .text = text };
     enum client_verdict verdict = node_reply_in_order(client, request, &reply);
 
-    if (verdict == CLIENT_ANSWERED)
+    if (verdict == CLIENT_REPLIED)
         (*counter)++;
-    if (verdict == CLIENT_ANSWERED && (error == REPLY_NO_SPACE || error == REPLY_REFUSED) &&
+    if (verdict == CLIENT_REPLIED && (error == REPLY_NO_SPACE || error == REPLY_REFUSED) &&
         (request->type == REQUEST_OP || request->type == REQUEST_SCRIPT ||
          request->type == REQUEST_WAIT))
         client_note_limit(client, &request->op, text);
@@ -35,9 +35,9 @@ enum client_verdict node_reply_elements(struct client *client, const struct requ
     struct kv_listener listener = client_listener(client);
 
     if (!request->noreply)
-        answer_tell(buffer_front(elements), elements->size, &listener);
-    client_answer(client, request, NULL);
-    return CLIENT_ANSWERED;
+        stored_reply_send(buffer_front(elements), elements->size, &listener);
+    client_reply(client, request, NULL);
+    return CLIENT_REPLIED;
 }
 
 enum client_verdict node_reply_error(struct client *client, const struct request *request,
@@ -47,7 +47,7 @@ enum client_verdict node_reply_error(struct client *client, const struct request
 
     if (client_outstanding(client) != 0)
         return CLIENT_LATER;
-    answer_put_error(&elements, text);
+    stored_reply_put_error(&elements, text);
     enum client_verdict verdict = node_reply_elements(client, request, &elements);
     buffer_release(&elements);
     return verdict;
@@ -58,7 +58,7 @@ enum client_verdict node_refuse_as_busy(struct node *node, struct client *client
 {
     const enum client_verdict verdict = node_reply_error(client, request, SCRIPT_BUSY);
 
-    node->counters.busy += verdict == CLIENT_ANSWERED;
+    node->counters.busy += verdict == CLIENT_REPLIED;
     return verdict;
 }
 

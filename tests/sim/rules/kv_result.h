@@ -42,10 +42,10 @@ static inline void kv_apply_for(struct kv *kv, const struct kv_record *command,
 /* False if there is no such key, or it is dead. */
 static inline bool kv_get_key(const struct kv *kv, const struct kv_key *key, struct kv_value *value)
 {
-    const struct place place = kv_find_key(kv, key);
-    if (place.link == NULL)
+    const struct key_position position = kv_find_key(kv, key);
+    if (position.link == NULL)
         return false;
-    const struct kv_item item = kv_item_at(kv, *place.link);
+    const struct kv_item item = kv_item_at(kv, *position.link);
     if (item.expires_ms != 0 && item.expires_ms <= kv->store->clock_ms)
         return false;
     *value = (struct kv_value){ item.value,     item.value_size, item.version, item.expires_ms,

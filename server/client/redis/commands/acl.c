@@ -36,9 +36,9 @@ static const struct {
 /* Whether the answer is about users, or checks the password of one that is in the store alone. */
 static bool is_about_users(const struct command *command, const struct command_input *input)
 {
-    if (command->answer == session_auth)
+    if (command->handler == session_auth)
         return input->count == 3 && !acl_is_default_user(ARGUMENT(1));
-    for (uint32_t i = 2; command->answer == session_hello && command_has(input, i + 2); i++)
+    for (uint32_t i = 2; command->handler == session_hello && command_has(input, i + 2); i++)
         if (argument_is(ARGUMENT(i), "auth"))
             return !acl_is_default_user(ARGUMENT(i + 1));
     return command->subcommands == session_acl &&
@@ -51,11 +51,11 @@ static enum users_need need_of(const struct client *client, const struct command
 {
     if (client->clients->level >= ENTRY_LEVEL_DATABASES && is_about_users(command, input))
         return USERS_NEEDED;
-    if (command->answer == session_exec && client_is_unproven_guest(client))
+    if (command->handler == session_exec && client_is_unproven_guest(client))
         return USERS_NEEDED;
     if (!client_acl_may_be_stale(client))
         return USERS_NOT_NEEDED;
-    if (command->answer == session_exec) /* some commands run before the store sees it */
+    if (command->handler == session_exec) /* some commands run before the store sees it */
         return client->session->is_in_multi && client->session->own.count > 0 ? USERS_NEEDED
                                                                               : USERS_NOT_NEEDED;
     for (size_t i = 0; i < sizeof needs / sizeof needs[0]; i++)
@@ -65,16 +65,16 @@ static enum users_need need_of(const struct client *client, const struct command
     return USERS_NOT_NEEDED;
 }
 
-enum step session_answer_here(struct client *client, const struct command *command,
+enum step session_run_handler(struct client *client, const struct command *command,
                               const struct command_input *input)
 {
     enum step step;
 
-    if (!input_may_answer(client))
+    if (!input_may_reply(client))
         return STEP_WAITS;
     if (client_await_users(client, need_of(client, command, input), &step))
-        return command->answer(client, input);
-    if (step == STEP_DONE && command->answer == session_exec)
+        return command->handler(client, input);
+    if (step == STEP_DONE && command->handler == session_exec)
         session_end_multi(client->session);
     return step;
 }
@@ -458,7 +458,7 @@ const struct subcommand session_acl[] = {
 };
 
 const struct command acl_commands[] = {
-    { "acl", "value [value+]", .answer = session_run_subcommand, session_acl, KV_OP_ACL_SETUSER,
+    { "acl", "value [value+]", .handler = session_run_subcommand, session_acl, KV_OP_ACL_SETUSER,
       NO_MULTI, "server", "6.0.0",
       "manage users and their permissions: SETUSER GETUSER DELUSER LIST USERS WHOAMI CAT GENPASS "
       "LOG",

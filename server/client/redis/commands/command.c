@@ -355,7 +355,7 @@ const struct subcommand session_command[] = {
 };
 
 const struct command command_commands[] = {
-    { "command", "[value+]", .answer = session_describe, session_command, 0, 0, "server", "2.8.13",
+    { "command", "[value+]", .handler = session_describe, session_command, 0, 0, "server", "2.8.13",
       "describe the commands that raftkv has: COUNT DOCS INFO LIST GETKEYS GETKEYSANDFLAGS",
       .acl_category = "connection" },
 };

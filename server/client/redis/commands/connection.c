@@ -99,7 +99,7 @@ const char *session_check_subcommand(const struct command *command,
     return explain_argument(scratch, "wrong number of arguments for", &word, " command");
 }
 
-bool session_answers(const struct command *command, const struct command_input *input)
+bool session_handles(const struct command *command, const struct command_input *input)
 {
     if (command->opcode == 0)
         return true;
@@ -171,9 +171,9 @@ const char *session_make_constant(const struct command *command, const struct co
 {
     static const struct kv_argument pong = { (const uint8_t *)"PONG", 4 };
     static const struct kv_argument ok = { (const uint8_t *)"OK", 2 };
-    if (command->answer == session_ping && input->count > 2)
+    if (command->handler == session_ping && input->count > 2)
         return "ERR wrong number of arguments for 'ping' command";
-    if (command->answer == session_unwatch)
+    if (command->handler == session_unwatch)
         make_literal(input, scratch, &ok, LITERAL_STATUS, request);
     else if (input->count == 2)
         make_literal(input, scratch, ARGUMENT(1), 0, request);

@@ -95,7 +95,7 @@ const struct command keys_commands[] = {
       "count how many of the given keys exist" },
     { "getdel", "key", OP(DEL), FAST, "string", "6.2.0", "delete a key and return its string",
       .options = DEL_GET },
-    { "memory", "value [key [SAMPLES number]]", .answer = session_run_subcommand, session_memory,
+    { "memory", "value [key [SAMPLES number]]", .handler = session_run_subcommand, session_memory,
       KV_OP_MEMORY_USAGE, 0, "server", "4.0.0",
       "estimate the memory of a key, or of this node: USAGE STATS DOCTOR PURGE MALLOC-STATS",
       .make = make_memory },

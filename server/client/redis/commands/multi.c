@@ -174,7 +174,7 @@ static bool runs_at_placeholder(const struct kv_argument *encoded)
            (argument_is(&name, "client") || argument_is(&name, "select"));
 }
 
-static void answer_own(struct client *client, const struct command_input *input)
+static void run_handler(struct client *client, const struct command_input *input)
 {
     bool is_reply =
         argument_is(&input->arguments[0], "client") && argument_is(&input->arguments[1], "reply");
@@ -185,7 +185,7 @@ static void answer_own(struct client *client, const struct command_input *input)
         session_reply_error(client, "ERR answers about the server have at most a quarter of "
                                     "OutputBytes in one transaction");
     else
-        (void)command_find(&input->arguments[0])->answer(client, input);
+        (void)command_find(&input->arguments[0])->handler(client, input);
 }
 
 /* Runs an encoded command. `input` has everything except the arguments. The reply goes to
@@ -205,7 +205,7 @@ static void run_own(struct client *client, struct command_input input,
     const struct command_input *exec = client->session->input;
     client->session->input = &input;
     client->session->aside = replies;
-    answer_own(client, &input);
+    run_handler(client, &input);
     client->session->aside = NULL;
     client->session->input = exec;
     client->session->replies_size += replies->size;

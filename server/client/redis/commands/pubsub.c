@@ -105,7 +105,7 @@ static void end_subscribe(struct client *client)
     };
     struct kv_argument name = { (const uint8_t *)session->last->name,
                                 (uint32_t)strlen(session->last->name) };
-    const struct command_input input = { .arguments = &name, .count = 1, .rights = client->acl };
+    const struct command_input input = { .arguments = &name, .count = 1, .acl = client->acl };
     const char *error =
         acl_check_command(session->last, &input, &client->clients->redis->memory.scratch);
     size_t offset = 0;

@@ -5,7 +5,7 @@
 #include "server/client/redis/session.h"
 
 /* Each for channels, patterns and sharded channels. */
-session_answer session_subscribe, session_unsubscribe;
+session_handler session_subscribe, session_unsubscribe;
 /* Whether the user may still subscribe to all that the client has subscribed to. */
 bool session_may_keep_subscriptions(const struct client *client);
 void session_unsubscribe_all(struct client *client); /* without a reply */

@@ -13,10 +13,10 @@
 /* What executes the command: the store, a script, or a function of the session. */
 #define OP(opcode_) .opcode = KV_OP_##opcode_
 #define SCRIPT(opcode_) .opcode = SCRIPT_##opcode_
-#define HERE(function) .answer = session_##function, NULL, 0
-#define SUBCOMMANDS(command) .answer = session_run_subcommand, session_##command, 0
+#define HERE(function) .handler = session_##function, NULL, 0
+#define SUBCOMMANDS(command) .handler = session_run_subcommand, session_##command, 0
 /* The store, except for the subcommand HELP. */
-#define HELP_OR(opcode_) .answer = session_run_subcommand, session_object, KV_OP_##opcode_
+#define HELP_OR(opcode_) .handler = session_run_subcommand, session_object, KV_OP_##opcode_
 
 /* The option that each upper-case word of the syntax sets, in their order. */
 #define BITS(...) ((const uint16_t[WORDS_MAX]){ __VA_ARGS__ })

@@ -421,7 +421,7 @@ void clients_announce_leader(struct clients *clients, const char *address)
 const struct command sentinel_commands[] = {
     { "role", "", HERE(ask_members), FAST | ADMIN, "server", "2.8.12",
       "return this node's role in replication, and the other nodes" },
-    { "sentinel", "value [value+]", .answer = session_ask_sentinel, session_sentinel, 0, 0,
+    { "sentinel", "value [value+]", .handler = session_ask_sentinel, session_sentinel, 0, 0,
       "server", "2.8.4",
       "answer as a Redis Sentinel, naming the leader: "
       "GET-MASTER-ADDR-BY-NAME MASTER MASTERS REPLICAS SENTINELS MYID CKQUORUM",

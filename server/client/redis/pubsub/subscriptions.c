@@ -307,17 +307,17 @@ static int64_t count_subscribers(const struct subscriptions *subscriptions, enum
     return (int64_t)count;
 }
 
-void clients_count_subscribers(const struct clients *clients, struct kv_reply *answer)
+void clients_count_subscribers(const struct clients *clients, struct kv_reply *element)
 {
-    const struct kv_argument channel = { answer->bytes, answer->size };
+    const struct kv_argument channel = { element->bytes, element->size };
 
-    if (answer->form != KV_FORM_SUBSCRIBERS)
+    if (element->form != KV_FORM_SUBSCRIBERS)
         return;
-    *answer = (struct kv_reply){
+    *element = (struct kv_reply){
         .type = KV_REPLY_NUMBER,
         .number =
             count_subscribers(clients->redis->subscriptions,
-                              answer->number != 0 ? MESSAGE_SHARDED : MESSAGE_PLAIN, &channel),
+                              element->number != 0 ? MESSAGE_SHARDED : MESSAGE_PLAIN, &channel),
     };
 }
 

@@ -31,7 +31,7 @@ static void read_taken(const struct buffer *reply, bool is_sorted, struct taken 
     if (taken->arguments == NULL || taken->scores == NULL)
         abort();
     for (size_t at = 0; at < reply->size;) {
-        at += answer_piece(buffer_front(reply) + at, reply->size - at, &element);
+        at += stored_reply_first(buffer_front(reply) + at, reply->size - at, &element);
         uint32_t i = taken->count;
         if (element.type == KV_REPLY_BYTES) {
             taken->arguments[i + (is_sorted && i > 0)] =
@@ -128,7 +128,7 @@ static void deliver(struct node *node, const struct kv_record *record, const str
 
 static void keep_element(void *context, const struct kv_reply *element)
 {
-    answer_put(context, element);
+    stored_reply_put(context, element);
 }
 
 /* Returns the listener for a record that has no client: it keeps the reply of a pop, unless the store

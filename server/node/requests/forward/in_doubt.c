@@ -16,12 +16,12 @@ static bool is_too_long(const struct forward_queue *queue, size_t before)
 }
 
 /* Collects a reply in `kept`, but stops once the reply is too long to be kept. */
-static void keep_element(void *context, const struct kv_reply *answer)
+static void keep_element(void *context, const struct kv_reply *element)
 {
     struct forward_queue *queue = context;
 
     if (!is_too_long(queue, queue->kept_before))
-        answer_put(&queue->kept, answer);
+        stored_reply_put(&queue->kept, element);
 }
 
 static size_t begin_reply(struct forward_queue *queue, struct kv_listener *listener)
@@ -279,7 +279,7 @@ static void reply_to_first(struct node *node, struct forward_queue *queue)
     const struct kv_listener listener = client_listener(first->client);
 
     if (reply == NULL && !first->noreply)
-        answer_tell(buffer_front(&queue->kept), first->kept, &listener);
+        stored_reply_send(buffer_front(&queue->kept), first->kept, &listener);
     client_complete(first->client, first->noreply, reply);
     node_time_request(node, first->kind, first->asked_ns);
     node->counters.unknown_outcome += reply != NULL && reply->error == REPLY_TIMEOUT;

@@ -244,7 +244,7 @@ void node_on_channel(void *context, uint32_t from, const struct peer_channel *pi
 
     node_resume(node); /* the frame may have arrived during long work, so read the clock again */
     if (piece->is_reply) {
-        node_forward_answers(node, from, piece);
+        node_forward_replies(node, from, piece);
         return;
     }
     if (piece->size == 0) {

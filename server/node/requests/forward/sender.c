@@ -283,7 +283,7 @@ static void pass_element(const struct node_forwarded *asked,
     struct kv_listener listener = client_listener(asked->client);
 
     if (piece->kind == FORWARD_CODEC_ELEMENT && !asked->noreply)
-        listener.on_reply(listener.context, &piece->answer);
+        listener.on_reply(listener.context, &piece->content);
     if (piece->kind != FORWARD_CODEC_ELEMENT)
         client_complete(asked->client, asked->noreply,
                         piece->kind == FORWARD_CODEC_REPLY ? &piece->reply : NULL);
@@ -297,8 +297,8 @@ static void take_read_index(struct node *node, const struct forward_codec_elemen
     const struct reply *reply = &pieces[0].reply;
 
     if (count == 3)
-        node_on_read_index(node, (uint64_t)pieces[0].answer.number,
-                           (uint64_t)pieces[1].answer.number);
+        node_on_read_index(node, (uint64_t)pieces[0].content.number,
+                           (uint64_t)pieces[1].content.number);
     else if (pieces[0].kind == FORWARD_CODEC_REPLY && reply->type == REPLY_ERROR &&
              reply->error != REPLY_TIMEOUT && reply->text != NULL)
         node_on_read_index_refused(node, reply->text);
@@ -350,7 +350,7 @@ static bool take_replies(struct node *node, struct forward_queue *queue)
             break;
         }
         if (piece.kind == FORWARD_CODEC_BUSY) {
-            if (!refuse_as_busy(node, queue, (uint64_t)piece.answer.number))
+            if (!refuse_as_busy(node, queue, (uint64_t)piece.content.number))
                 return false;
             buffer_take(&queue->replies, needed);
             continue;
@@ -364,7 +364,7 @@ static bool take_replies(struct node *node, struct forward_queue *queue)
     }
 }
 
-void node_forward_answers(struct node *node, uint32_t from, const struct peer_channel *channel)
+void node_forward_replies(struct node *node, uint32_t from, const struct peer_channel *channel)
 {
     struct forward_queue *queue = node->forward.queues;
 

@@ -62,7 +62,7 @@ void node_forward_turn(struct node *node);
 /* when the next turn is due; 0: never */
 uint64_t node_forward_deadline_ns(const struct node *node);
 /* Handles a frame of replies from node `from`. */
-void node_forward_answers(struct node *node, uint32_t from, const struct peer_channel *channel);
+void node_forward_replies(struct node *node, uint32_t from, const struct peer_channel *channel);
 /* Call it when the link to `peer` is lost. */
 void node_forward_lost(struct node *node, uint32_t peer);
 /* Fails all forwarded requests, because this node is stopping. */

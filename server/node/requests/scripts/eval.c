@@ -34,7 +34,7 @@ static void run_script(struct node *node, const struct kv_op *op, struct buffer 
     (void)kv_op_next(op, &offset, &name);
     struct known_script known = { .source = name };
     if ((int)op->opcode == SCRIPT_RUN_KNOWN && !scripts_find(run->interpreter, &name, &known)) {
-        answer_put_error(reply, node_no_script);
+        stored_reply_put_error(reply, node_no_script);
         return;
     }
     const uint32_t count = op->count - 1;
@@ -56,7 +56,7 @@ static void run_script(struct node *node, const struct kv_op *op, struct buffer 
         .id = known.id,
     };
 
-    run->budget.answer_bytes = (uint32_t)node_reply_room(node, reply);
+    run->budget.reply_bytes = (uint32_t)node_reply_room(node, reply);
     scripts_run(run->interpreter, &script, reply);
     if (arguments != few)
         free(arguments);
@@ -80,7 +80,7 @@ static void run_one(struct node *node, const struct kv_op *op, struct buffer *re
     else if (kv_op_check(op, &breath) && !kv_op_has_flag(op, OP_NOT_IN_SCRIPTS))
         node_script_execute(node, op, reply);
     else
-        answer_put_error(reply, "ERR the leader does not know what it is asked: upgrade it");
+        stored_reply_put_error(reply, "ERR the leader does not know what it is asked: upgrade it");
 }
 
 /* Whether the version of a watched key has changed. */
@@ -108,19 +108,19 @@ static void run_multi(struct node *node, const struct kv_op *op, struct buffer *
         (void)kv_op_next(op, &offset, &version);
         steps_add(&node->steps);
         if (has_changed(node, &key, &version)) {
-            answer_put(reply, &(struct kv_reply){ .type = KV_REPLY_NULL_ARRAY });
+            stored_reply_put(reply, &(struct kv_reply){ .type = KV_REPLY_NULL_ARRAY });
             return;
         }
     }
-    answer_put(reply, &(struct kv_reply){ .type = KV_REPLY_ARRAY,
-                                          .number = op->count - 2 * op->numbers[0] });
+    stored_reply_put(reply, &(struct kv_reply){ .type = KV_REPLY_ARRAY,
+                                                .number = op->count - 2 * op->numbers[0] });
     while (kv_op_next(op, &offset, &item)) {
         if (!kv_op_parse(item.bytes, item.size, &one))
             one = (struct kv_op){ 0 };
         run_one(node, &one, reply);
         if (!script_spend_or_pause(budget, 1)) {
             buffer_take(reply, reply->size);
-            answer_put_error(reply, budget->reached);
+            stored_reply_put_error(reply, budget->reached);
             return;
         }
     }
@@ -235,7 +235,7 @@ void node_begin_script_run(struct node *node, const struct client *client,
     *run = (struct node_script_run){
         .interpreter = node->scripts.interpreter,
         .client = client,
-        .rights = node_acl_of(node, request->acl_hash),
+        .acl = node_acl_of(node, request->acl_hash),
         .writes = run->writes,
         .budget = { .now_ns = now_ns, .context = node, .until_ns = now_ns(node) + FIRST_TRY_NS },
     };

@@ -47,7 +47,7 @@ struct node_script_run {
     struct scripts *interpreter;
     const struct client *client;
     /* the ACL rules of the client's user; NULL: everything is allowed */
-    const struct acl *rights;
+    const struct acl *acl;
     struct kv_record identity; /* the identity of a forwarded request: node_identify() */
     struct buffer writes;      /* the run's writes, encoded as the arguments of one MULTI op */
     uint32_t count, argument_count;

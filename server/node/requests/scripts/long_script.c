@@ -142,9 +142,9 @@ static void reply_with_error(struct node *node, const char *text)
     const struct kv_listener listener = client_listener(pending->client);
     struct buffer reply = { 0 };
 
-    answer_put_error(&reply, text);
+    stored_reply_put_error(&reply, text);
     if (!pending->noreply)
-        answer_tell(buffer_front(&reply), reply.size, &listener);
+        stored_reply_send(buffer_front(&reply), reply.size, &listener);
     buffer_release(&reply);
     node_complete_streamed(node, pending);
     forget(node);
@@ -308,7 +308,7 @@ enum client_verdict node_kill_script(struct node *node, struct client *client,
         return node_reply_error(client, request, "NOTBUSY No scripts in execution right now.");
     unwind(node, killed);
     finish(node);
-    answer_put(&reply, &(struct kv_reply){ .type = KV_REPLY_OK });
+    stored_reply_put(&reply, &(struct kv_reply){ .type = KV_REPLY_OK });
     const enum client_verdict verdict = node_reply_elements(client, request, &reply);
     buffer_release(&reply);
     return verdict;

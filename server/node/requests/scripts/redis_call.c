@@ -25,12 +25,12 @@ static void reply_time(struct node *node, struct buffer *reply)
     const uint64_t numbers[] = { us / 1000000, us % 1000000 };
     char text[32];
 
-    answer_put(reply, &(struct kv_reply){ .type = KV_REPLY_ARRAY, .number = 2 });
+    stored_reply_put(reply, &(struct kv_reply){ .type = KV_REPLY_ARRAY, .number = 2 });
     for (int i = 0; i < 2; i++) {
         int size = snprintf(text, sizeof text, "%" PRIu64, numbers[i]);
-        answer_put(reply, &(struct kv_reply){ .type = KV_REPLY_BYTES,
-                                              .bytes = (const uint8_t *)text,
-                                              .size = (uint32_t)size });
+        stored_reply_put(reply, &(struct kv_reply){ .type = KV_REPLY_BYTES,
+                                                    .bytes = (const uint8_t *)text,
+                                                    .size = (uint32_t)size });
     }
 }
 
@@ -162,7 +162,7 @@ static void refuse_op(struct node *node, const struct kv_op *op, const char *err
                       struct buffer *reply)
 {
     client_note_limit(node->scripts.run.client, op, error);
-    answer_put_error(reply, error);
+    stored_reply_put_error(reply, error);
 }
 
 /* Whether the run may make this write. If space is lacking and the write is a script's first,
@@ -205,9 +205,9 @@ static void collect(void *context, const struct kv_reply *given)
 
     clients_count_subscribers(collector->clients, element);
     if (collector->reply->size + element->size > collector->reply_max)
-        collector->budget->reached = script_answer_too_long;
+        collector->budget->reached = script_reply_too_long;
     if (script_spend(collector->budget, 1 + element->size / SCRIPT_BYTES_A_STEP))
-        answer_put(collector->reply, element);
+        stored_reply_put(collector->reply, element);
 }
 
 /* -- Ops --------------------------------------------------------------------------------------- */
@@ -271,7 +271,7 @@ static void find_keys(struct node *node, const struct kv_op *op, const struct co
         kv_overlay_apply(node->scripts.overlay, &part, &listener);
     } while (parts.cursor != 0 && parts.first.type == KV_REPLY_ARRAY &&
              script_look(collector->budget));
-    answer_put(collector->reply, &parts.first);
+    stored_reply_put(collector->reply, &parts.first);
     buffer_must_reserve(collector->reply, others.size);
     steps_copy(&node->steps, buffer_end(collector->reply), buffer_front(&others), others.size);
     buffer_added(collector->reply, others.size);
@@ -363,7 +363,7 @@ void node_script_execute(struct node *node, const struct kv_op *given, struct bu
  * connection. */
 static bool is_for_scripts(const struct command *command)
 {
-    return command->opcode != 0 || (command->make != NULL && command->answer != session_unwatch);
+    return command->opcode != 0 || (command->make != NULL && command->handler != session_unwatch);
 }
 
 /* Parses a script's command into an op. Returns NULL or an error. */
@@ -402,11 +402,11 @@ static void choose_database(struct node *node, const struct command_input *input
                             : command_no_number;
 
     if (error != NULL) {
-        answer_put_error(reply, error);
+        stored_reply_put_error(reply, error);
         return;
     }
     node->scripts.run.database = (uint32_t)number;
-    answer_put(reply, &(struct kv_reply){ .type = KV_REPLY_OK });
+    stored_reply_put(reply, &(struct kv_reply){ .type = KV_REPLY_OK });
 }
 
 /* Executes one redis.call() of a script. */
@@ -425,7 +425,7 @@ static void on_call(void *context, const struct kv_argument *arguments, uint32_t
         .random = (unix_ms << 20) + ++node->scripts.command_count,
         .database = node->scripts.run.database,
         .level = node->identity.feature_level,
-        .rights = node->scripts.run.rights,
+        .acl = node->scripts.run.acl,
     };
 
     const bool is_time = argument_is(&arguments[0], "time") && count == 1;
@@ -436,11 +436,11 @@ static void on_call(void *context, const struct kv_argument *arguments, uint32_t
 
     node->scripts.run.uses_reserve |= flags.allows_oom;
     if (error != NULL && strncmp(error, "NOPERM ", 7) == 0)
-        acl_log_add_script(node->scripts.run.client, input.rights, acl_denial_reason(error),
+        acl_log_add_script(node->scripts.run.client, input.acl, acl_denial_reason(error),
                            &node->scripts.scratch.denied);
     if (error != NULL) {
         client_note_refused(node->scripts.run.client, arguments, count, error);
-        answer_put_error(reply, error);
+        stored_reply_put_error(reply, error);
     } else if (is_time) {
         reply_time(node, reply);
     } else if (is_select) {

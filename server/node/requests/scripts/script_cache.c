@@ -185,9 +185,9 @@ const char *node_resolve_scripts(struct node *node, const struct request *reques
 
 static void put_text(struct buffer *reply, const char *text)
 {
-    answer_put(reply, &(struct kv_reply){ .type = KV_REPLY_BYTES,
-                                          .bytes = (const uint8_t *)text,
-                                          .size = (uint32_t)strlen(text) });
+    stored_reply_put(reply, &(struct kv_reply){ .type = KV_REPLY_BYTES,
+                                                .bytes = (const uint8_t *)text,
+                                                .size = (uint32_t)strlen(text) });
 }
 
 /* These append the reply, or return false if the request must be held for other nodes. */
@@ -208,7 +208,7 @@ static bool load(struct node *node, const struct client *client, const struct kv
         const char *error =
             scripts_learn(node->scripts.interpreter, source->bytes, source->size, true);
         if (error != NULL) {
-            answer_put_error(reply, error);
+            stored_reply_put_error(reply, error);
             return true;
         }
         node_exchange_begin(node, client, PEER_SCRIPT_LOAD);
@@ -228,10 +228,10 @@ static bool exists(struct node *node, const struct client *client, const struct 
 
     if (!node_cache_scripts(node, client, op, RAFT_NODE_NONE))
         return false;
-    answer_put(reply, &(struct kv_reply){ .type = KV_REPLY_ARRAY, .number = op->count });
+    stored_reply_put(reply, &(struct kv_reply){ .type = KV_REPLY_ARRAY, .number = op->count });
     for (struct names names = { .op = op }; next_name(node, &names);) {
         const bool is_known = scripts_find(node->scripts.interpreter, &names.name, &found);
-        answer_put(reply, &(struct kv_reply){ .type = KV_REPLY_NUMBER, .number = is_known });
+        stored_reply_put(reply, &(struct kv_reply){ .type = KV_REPLY_NUMBER, .number = is_known });
     }
     return true;
 }
@@ -245,7 +245,7 @@ static bool flush(struct node *node, const struct client *client, struct buffer 
     }
     if (node_exchange_is_open(node))
         return false;
-    answer_put(reply, &(struct kv_reply){ .type = KV_REPLY_OK });
+    stored_reply_put(reply, &(struct kv_reply){ .type = KV_REPLY_OK });
     return true;
 }
 
