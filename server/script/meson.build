@@ -1,5 +1,5 @@
 # Lua 5.1 and its cjson, as Debian has them; others may lack the latter. -D_GNU_SOURCE: memmem().
-script_sources = ['answer.c', 'budget.c']
+script_sources = ['stored_reply.c', 'budget.c']
 script_args = ['-D_GNU_SOURCE']
 script_deps = []
 lua_dep = dependency('lua5.1', 'lua-5.1', 'lua51', include_type: 'system', required: get_option('lua'))

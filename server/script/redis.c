@@ -5,8 +5,8 @@
 #include <string.h>
 
 #include "server/client/redis/resp.h"
-#include "server/script/answer.h"
 #include "server/script/state.h"
+#include "server/script/stored_reply.h"
 
 /* Nested tables in a result. Arrays in answers are never nested so deeply. */
 #define DEPTH_MAX 100

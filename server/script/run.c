@@ -11,8 +11,8 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "server/script/answer.h"
 #include "server/script/state.h"
+#include "server/script/stored_reply.h"
 
 #define INTERVAL_MAX ((int)SCRIPT_STEPS_A_LOOK)
 #define BYTES_BETWEEN_LOOKS (128u << 20)

@@ -1,8 +1,8 @@
 /* Replaces the interpreter in programs that are built without Lua. */
 #include <stdlib.h>
 
-#include "server/script/answer.h"
 #include "server/script/script.h"
+#include "server/script/stored_reply.h"
 
 struct scripts {
     char nothing;

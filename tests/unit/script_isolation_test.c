@@ -6,8 +6,8 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "server/script/answer.h"
 #include "server/script/state.h"
+#include "server/script/stored_reply.h"
 
 #define MEMORY_MAX (16u << 20)
 

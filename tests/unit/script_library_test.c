@@ -10,8 +10,8 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "server/script/answer.h"
 #include "server/script/script.h"
+#include "server/script/stored_reply.h"
 #include "tests/unit/slow.h"
 
 #define CASES 1000

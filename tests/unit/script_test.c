@@ -5,8 +5,8 @@
 #include <string.h>
 #include <time.h>
 
-#include "server/script/answer.h"
 #include "server/script/script.h"
+#include "server/script/stored_reply.h"
 #include "tests/unit/kv_op_text.h"
 
 #define MS UINT64_C(1000000)

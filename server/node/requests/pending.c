@@ -24,7 +24,7 @@
 #include "server/client/encode.h"
 #include "server/node/effects.h"
 #include "server/node/state.h"
-#include "server/script/answer.h"
+#include "server/script/stored_reply.h"
 
 #define BATCH_BYTES_MIN (64u << 10)
 #define BATCH_BYTES_KEPT (4u << 20) /* a larger batch goes to the log without a copy */

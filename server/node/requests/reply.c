@@ -2,7 +2,7 @@
 
 #include "server/client/script_op.h"
 #include "server/node/state.h"
-#include "server/script/answer.h"
+#include "server/script/stored_reply.h"
 
 /* Replies must leave in request order, so the caller retries after the earlier ones. */
 enum client_verdict node_reply_in_order(struct client *client, const struct request *request,

@@ -13,7 +13,7 @@ enum client_verdict node_reply_in_order(struct client *client, const struct requ
  * requests of the connection are pending. */
 enum client_verdict node_refuse(struct client *client, const struct request *request,
                                 enum reply_error error, const char *text, uint64_t *counter);
-/* Replies to the current request with these encoded elements (server/script/answer.h). The
+/* Replies to the current request with these encoded elements (server/script/stored_reply.h). The
  * connection must have no pending request. */
 enum client_verdict node_reply_elements(struct client *client, const struct request *request,
                                         const struct buffer *elements);

@@ -6,12 +6,12 @@
  *     oracle_members.c  who belongs to the cluster: S12, S13
  *     oracle_durable.c  what is on disks, and what a start must find there: S4, S14, S22
  *     oracle_ledger.c   what has committed, and the state that follows from it: S8, S9, S18, S19
- *     oracle_calls.c    calls in the ledger, transactions among them: S17, S19
+ *     oracle_ops.c    calls in the ledger, transactions among them: S17, S19
  *     oracle_client.c   what clients were told: S15-S17, S19
  *     oracle_exec.c     what they were told of transactions: S15-S17
  *     oracle_scan.c     and of scans: S16
  *     oracle_users.c    what they may do: S33
- *     oracle_waits.c    which waits may be served: S36
+ *     oracle_blocked.c    which waits may be served: S36
  *     oracle_unknown.c  when they were told nothing: S29
  *     oracle_history.c  the clients' history as text, and for tests/histcheck */
 #pragma once
@@ -92,7 +92,7 @@ struct copied {
     uint32_t vote;
 };
 
-/* What a leader knows of another node (oracle_waits.c). */
+/* What a leader knows of another node (oracle_blocked.c). */
 struct follower {
     uint64_t match;
     uint64_t stuck_ms;    /* for so long that has stayed as it is, below the commit index */
@@ -422,7 +422,7 @@ _Noreturn void ledger_fail_entry(const struct oracle *oracle, const struct entry
 /* Whether the reference and the shadow hold the same under this key. */
 bool ledger_agrees_on(const struct oracle *oracle, const uint8_t *key, size_t key_size);
 
-/* -- oracle_calls.c ------------------------------------------------------------------------------ */
+/* -- oracle_ops.c ------------------------------------------------------------------------------ */
 
 /* Apply a command of type KV_RECORD_OP to both stores. */
 void calls_apply(struct oracle *oracle, const struct entry *entry, const struct kv_record *command);
@@ -481,7 +481,7 @@ void held_note_taken(struct oracle *oracle, const struct entry *entry, const str
 void held_note_release(struct oracle *oracle, const struct entry *entry,
                        const struct kv_record *record);
 
-/* -- oracle_waits.c ------------------------------------------------------------------------------ */
+/* -- oracle_blocked.c ------------------------------------------------------------------------------ */
 
 void waits_on_step(struct oracle *oracle, int node, const struct raft *raft,
                    const struct raft_effects *effects);

@@ -7,7 +7,7 @@
 #include "server/base/endian.h"
 #include "server/client/forward_codec.h"
 #include "server/node/state.h"
-#include "server/script/answer.h"
+#include "server/script/stored_reply.h"
 
 /* An op that puts elements back takes no further element once it has this size. */
 #define PUT_BACK_BYTES 32768u

@@ -5,7 +5,7 @@
 #include "server/base/endian.h"
 #include "server/client/forward_codec.h"
 #include "server/node/state.h"
-#include "server/script/answer.h"
+#include "server/script/stored_reply.h"
 
 /* -- While entries are applied ----------------------------------------------------------------- */
 

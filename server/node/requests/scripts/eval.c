@@ -13,7 +13,7 @@
 #include "server/client/redis/session.h"
 #include "server/client/script_op.h"
 #include "server/node/state.h"
-#include "server/script/answer.h"
+#include "server/script/stored_reply.h"
 
 /* No further script begins in a turn after this much time, or this many bytes of replies. */
 #define TURN_NS 5000000u

@@ -7,7 +7,7 @@
 #include "server/client/forward_codec.h"
 #include "server/client/script_op.h"
 #include "server/node/state.h"
-#include "server/script/answer.h"
+#include "server/script/stored_reply.h"
 
 #define SLICE_NS 5000000u
 

@@ -10,7 +10,7 @@
 #include "server/client/redis/arguments.h"
 #include "server/client/redis/session.h"
 #include "server/node/state.h"
-#include "server/script/answer.h"
+#include "server/script/stored_reply.h"
 
 #define NOTES_MAX 10 /* the most lines that redis.log() writes in a turn */
 #define WORK_MARGIN 8192u

@@ -6,7 +6,7 @@
 #include "server/client/redis/session.h"
 #include "server/client/script_op.h"
 #include "server/node/state.h"
-#include "server/script/answer.h"
+#include "server/script/stored_reply.h"
 
 const char node_no_script[] = "NOSCRIPT No matching script. Please use EVAL.";
 

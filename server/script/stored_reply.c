@@ -1,4 +1,4 @@
-#include "server/script/answer.h"
+#include "server/script/stored_reply.h"
 
 #include <assert.h>
 #include <string.h>
