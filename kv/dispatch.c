@@ -174,28 +174,34 @@ struct kv_key kv_op_key(const uint8_t *bytes)
     };
 }
 
-enum { IS_NOTED = 1, HAS_WRITE = 2, HAS_COPY = 4 }; /* `contents` of struct kv_op */
+static bool writes(const struct kv_op *op)
+{
+    return def_of(op->opcode)->apply != NULL;
+}
+
+static bool copies(const struct kv_op *op)
+{
+    return kv_op_has_flag(op, OP_COPIES);
+}
+
+/* Whether the op passes the test; for a transaction, whether an op within it does. `noted` is the
+ * bit of the op's `contents` that saves the walk. */
+static inline bool executes_any(const struct kv_op *op, bool (*test)(const struct kv_op *op),
+                                uint8_t noted)
+{
+    if (!kv_op_is_multi(op))
+        return test(op);
+    return op->contents != 0 ? (op->contents & noted) != 0 : multi_has(op, test, NULL);
+}
 
 bool kv_op_is_write(const struct kv_op *op)
 {
-    if (!kv_op_is_multi(op))
-        return def_of(op->opcode)->apply != NULL;
-    return op->contents != 0 ? (op->contents & HAS_WRITE) != 0
-                             : multi_has(op, kv_op_is_write, NULL);
+    return executes_any(op, writes, MULTI_HAS_WRITE);
 }
 
 bool kv_op_copies(const struct kv_op *op)
 {
-    if (!kv_op_is_multi(op))
-        return kv_op_has_flag(op, OP_COPIES);
-    return op->contents != 0 ? (op->contents & HAS_COPY) != 0 : multi_has(op, kv_op_copies, NULL);
-}
-
-void kv_op_note_contents(struct kv_op *op, const struct kv_breath *breath)
-{
-    assert(kv_op_is_multi(op));
-    op->contents = IS_NOTED | (multi_has(op, kv_op_is_write, breath) ? HAS_WRITE : 0) |
-                   (multi_has(op, kv_op_copies, breath) ? HAS_COPY : 0);
+    return executes_any(op, copies, MULTI_HAS_COPY);
 }
 
 /* The price of a key or an element, for ops that have none of their own. */
@@ -340,7 +346,7 @@ static bool may_read(const struct kv *kv, const struct op_context *ctx)
         work_refuse(ctx, KV_BOUND_WORK);
         return false;
     }
-    if ((ctx->def->flags & OP_LARGE_REPLY) == 0 || kv_op_is_multi(ctx->op))
+    if ((ctx->def->flags & (OP_LARGE_REPLY | OP_REPLIES_IN_PARTS)) != OP_LARGE_REPLY)
         return !reply_is_counted(store) || reply_fits(store, ctx, 1);
     const uint64_t size = reply_bound(kv, ctx);
     if (size > reply_room(store)) /* measuring the reply may have walked a collection */

@@ -45,8 +45,6 @@ struct kv_key kv_op_key(const uint8_t *bytes);
 bool kv_op_is_write(const struct kv_op *op);
 /* Whether the op, or one within a transaction, copies stored values (OP_COPIES). */
 bool kv_op_copies(const struct kv_op *op);
-/* Walks a transaction once, so that those two need not: to walk millions of ops takes long. */
-void kv_op_note_contents(struct kv_op *op, const struct kv_breath *breath);
 /* Whether the op names a key that expires by `clock_ms`, and only exists because the last applied
  * clock is older. */
 bool kv_op_hits_expired_key(const struct kv *kv, const struct kv_op *op, uint64_t clock_ms);

@@ -215,7 +215,7 @@ void held_apply_pop(struct kv *kv, const struct kv_record *record,
 static uint32_t read_put_back(const uint8_t *bytes, size_t size, struct kv_op *op)
 {
     if (size < CLOCK_SIZE || !op_parse(bytes + CLOCK_SIZE, size - CLOCK_SIZE, op) ||
-        (op->opcode != KV_OP_LPUSH && op->opcode != KV_OP_ZADD) || op->count == 0)
+        !kv_op_has_flag(op, OP_PUTS_BACK) || op->count == 0)
         return 0;
     return (op->count - 1) / kv_op_def(op->opcode)->arguments.repeat;
 }

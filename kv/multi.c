@@ -118,6 +118,14 @@ bool multi_has(const struct kv_op *op, bool (*is_wanted)(const struct kv_op *inn
     return false;
 }
 
+void kv_op_note_contents(struct kv_op *op, const struct kv_breath *breath)
+{
+    if (kv_op_is_multi(op))
+        op->contents = MULTI_IS_NOTED |
+                       (multi_has(op, kv_op_is_write, breath) ? MULTI_HAS_WRITE : 0) |
+                       (multi_has(op, kv_op_copies, breath) ? MULTI_HAS_COPY : 0);
+}
+
 uint64_t multi_fixed_work(const struct kv_op *op, const struct kv_breath *breath)
 {
     uint64_t work = (uint64_t)op->numbers[0] * WORK_KEY;
@@ -244,7 +252,8 @@ static void exec_cost(const struct estimate *estimate)
 /* MULTI (key version)… op…; the number of watched keys -> array of the ops' replies; a null array
  * if a watched key has another version. The ACL was checked for each op when it was queued. */
 OP_DEFINE(MULTI, LEVEL(3), ACL(OP_WITHOUT_KEYS), .name = "exec",
-          .flags = OP_LARGE_REPLY | OP_NOT_IN_SCRIPTS | OP_NOT_FROZEN,
+          .log_name = "\"a transaction or script\"",
+          .flags = OP_LARGE_REPLY | OP_REPLIES_IN_PARTS | OP_NOT_IN_SCRIPTS | OP_NOT_FROZEN,
           .arguments = { .optional = OP_MANY }, .numbers = { OP_NATURAL }, .apply = exec_all,
           .read = exec_read, .cost = exec_cost);
 
@@ -264,7 +273,8 @@ static void watch(const struct kv *kv, const struct op_context *ctx)
 }
 
 /* WATCH key… -> array of the keys' versions; 0 for a key that is missing. */
-OP_DEFINE(WATCH, LEVEL(3), ACL(OP_METADATA), .name = "watch", .flags = OP_NOT_FROZEN,
+OP_DEFINE(WATCH, LEVEL(3), ACL(OP_METADATA), .name = "watch",
+          .flags = OP_NOT_FROZEN | OP_INTERNAL_READ,
           .arguments = { .repeat = 1, .repeats_key = true }, .read = watch, .cost = cost_numbers);
 
 static void literal(const struct kv *kv, const struct op_context *ctx)
@@ -285,6 +295,25 @@ static void literal(const struct kv *kv, const struct op_context *ctx)
 
 /* LITERAL bytes -> the same bytes. It puts a constant reply, such as that of PING, among those of a
  * transaction. */
-OP_DEFINE(LITERAL, LEVEL(3), ACL(OP_WITHOUT_KEYS), .arguments = { .values = 1 },
-          .options = LITERAL_STATUS | LITERAL_ERROR, .rivals = { LITERAL_STATUS | LITERAL_ERROR },
-          .read = literal, .cost = cost_small);
+OP_DEFINE(LITERAL, LEVEL(3), ACL(OP_WITHOUT_KEYS), .flags = OP_CONSTANT_REPLY | OP_INTERNAL_READ,
+          .arguments = { .values = 1 }, .options = LITERAL_STATUS | LITERAL_ERROR,
+          .rivals = { LITERAL_STATUS | LITERAL_ERROR }, .read = literal, .cost = cost_small);
+
+bool kv_multi_ends_with_literal(const struct kv_op *op, const struct kv_argument *last,
+                                struct kv_argument *text)
+{
+    struct kv_op inner;
+    size_t offset = 0;
+
+    return kv_op_is_multi(op) && kv_op_decode(last->bytes, last->size, &inner) &&
+           inner.opcode == KV_OP_LITERAL && kv_op_next(&inner, &offset, text);
+}
+
+bool kv_multi_is_only_literal(const struct kv_op *op)
+{
+    struct kv_argument only, text;
+    size_t offset = 0;
+
+    return op->count == 1 && kv_op_next(op, &offset, &only) &&
+           kv_multi_ends_with_literal(op, &only, &text);
+}

@@ -50,12 +50,14 @@ enum kv_record_type kv_record_type_of(const struct kv_op *op)
     bool has_time = (op->options & KV_AT_FROM_NOW) != 0;
     bool is_plain = op->database == 0 && (op->options & ~(KV_AT_FROM_NOW | KV_AT_OLD)) == 0 &&
                     (!has_time || op->numbers[0] > 0);
+    const enum op_short_record form =
+        is_plain ? kv_op_def(op->opcode)->short_record : OP_NO_SHORT_RECORD;
 
-    if (is_plain && op->opcode == KV_OP_SET)
+    if (form == OP_SHORT_SET)
         return KV_RECORD_SET;
-    if (is_plain && op->opcode == KV_OP_CAS)
+    if (form == OP_SHORT_CAS)
         return KV_RECORD_CAS;
-    return is_plain && op->opcode == KV_OP_DEL && op->count == 1 ? KV_RECORD_DELETE : KV_RECORD_OP;
+    return form == OP_SHORT_DELETE && op->count == 1 ? KV_RECORD_DELETE : KV_RECORD_OP;
 }
 
 struct kv_record kv_record_of(const struct kv_op *op)

@@ -36,9 +36,14 @@ class Descriptors(unittest.TestCase):
     def test_few_files_test_opcodes(self):
         files = sources()
         opcode = r"KV_OP_(?:%s)\b" % "|".join(re.findall(r"X\((\w+), \d+\)", files["kv/op/opcodes.h"]))
-        test = re.compile(rf"(?:[=!<>]=|[<>]|case)\s*{opcode}|{opcode}\s*(?:[=!<>]=|[<>])")
+        # A call of a function that only compares the opcode, such as kv_op_is_multi(), is a test too.
+        predicates = re.findall(rf"bool (\w+)\([^)]*\)\s*{{\s*return [\w.>-]+ [=!]= {opcode};", "".join(files.values()))
+        self.assertIn("kv_op_is_multi", predicates)
+        test = re.compile(rf"(?:[=!<>]=|[<>]|case)\s*{opcode}|{opcode}\s*(?:[=!<>]=|[<>])"
+                          rf"|(?<!bool )\b(?:{'|'.join(predicates)})\b(?!\(\))")
         types = [name.removeprefix("kv/types/") for name in files if name.startswith("kv/types/")]
         homes = {folder + name for name in types for folder in ("kv/types/", "server/client/redis/commands/")}
+        homes.add("kv/multi.c")
         found = [f"{name}: {match}" for name in sorted(files.keys() - homes) for match in test.findall(files[name])]
         print(len(found), "tests of an opcode outside the files of the types")
         self.assertTrue(0 < len(found) <= OPCODE_TESTS_MAX, "\n".join(found))

@@ -62,7 +62,13 @@ enum {
     /* the op reads the live store, even if the client has frozen the key */
     OP_NOT_FROZEN = 1 << 13,
     OP_CHANGES_USERS = 1 << 14,
-    OP_RELEASES = 1 << 15, /* it ends a held pop (kv/held.h) */
+    OP_RELEASES = 1 << 15,  /* the op ends a held pop (kv/held.h) */
+    OP_PUTS_BACK = 1 << 16, /* the store may keep such an op to undo a held pop */
+    /* With OP_LARGE_REPLY: the reply is not measured beforehand, since each op within this one
+     * checks its own part. */
+    OP_REPLIES_IN_PARTS = 1 << 17,
+    OP_CONSTANT_REPLY = 1 << 18, /* the op shows nothing of the store, so no ACL applies to it */
+    OP_INTERNAL_READ = 1 << 19,  /* sent by itself, the op has a reply that no client sees */
 };
 
 /* The arguments of an op, in this order: `keys` keys and `values` other arguments; then either up to
@@ -123,6 +129,9 @@ struct op_work {
     uint16_t each; /* for each repeated group of arguments, and at least once */
 };
 
+/* The log has short records for the plainest forms of three ops (kv/record.h). */
+enum op_short_record { OP_NO_SHORT_RECORD, OP_SHORT_SET, OP_SHORT_CAS, OP_SHORT_DELETE };
+
 #define OP_RIVALS_MAX 3
 struct kv_op_def {
     const char *name; /* the op's name in metrics and log messages; NULL: no client sends this op */
@@ -131,7 +140,7 @@ struct kv_op_def {
      * acl[0] holds for all. */
     uint8_t acl[2];
     uint8_t types; /* OP_TYPE_… bits: the types that the op's keys may hold; 0: any type */
-    uint16_t flags;
+    uint32_t flags;
 
     struct op_arguments arguments;
     enum op_number numbers[2];
@@ -160,6 +169,10 @@ struct kv_op_def {
 
     struct op_blocks blocks;
     struct op_wakes wakes;
+
+    enum op_short_record short_record;
+    const char *acl_name; /* the command that ACL rules name for a text request; NULL: `name` */
+    const char *log_name; /* the op in the warning about long work, as printed; NULL: `name` */
 };
 
 #define OP_DEFINE(opcode, level, acl, ...) \

@@ -2,7 +2,7 @@
 
 #include <string.h>
 
-/* Gets the item at `found->place`. Returns false if there is none or it is expired. */
+/* Gets the item at `found->position`. Returns false if there is none or it is expired. */
 static bool look(const struct kv *kv, struct found *found)
 {
     const struct key_position *position = &found->position;

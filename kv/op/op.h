@@ -112,12 +112,6 @@ static inline bool kv_op_is_multi(const struct kv_op *op)
     return op->opcode == KV_OP_MULTI;
 }
 
-/* Whether the op only replies with its own argument (kv/multi.h). */
-static inline bool kv_op_is_literal(const struct kv_op *op)
-{
-    return op->opcode == KV_OP_LITERAL;
-}
-
 /* The COUNT of SPOP, LPOP and the like; 1 by default. */
 static inline int64_t op_count_given(const struct kv_op *op)
 {

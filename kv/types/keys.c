@@ -245,7 +245,8 @@ static bool del_is_valid(const struct kv_op *op)
 /* DEL key… -> how many keys were deleted. With DEL_GET: the old string or null. */
 OP_DEFINE(DEL, LEVEL(3), ACL(OP_WRITES), .name = "del", .types = OP_TYPE_STRING,
           .arguments = { .repeat = 1, .repeats_key = true }, .options = DEL_GET,
-          .get_option = DEL_GET, .is_valid = del_is_valid, .apply = del, .cost = del_cost);
+          .get_option = DEL_GET, .is_valid = del_is_valid, .short_record = OP_SHORT_DELETE,
+          .apply = del, .cost = del_cost);
 
 static void exists(const struct kv *kv, const struct op_context *ctx)
 {

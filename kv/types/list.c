@@ -74,10 +74,10 @@ static uint32_t lpush_count(const struct kv_op *op)
 
 /* LPUSH key element…; expiry if the key is new -> the new length of the list. */
 OP_DEFINE(LPUSH, LEVEL(4), ACL(OP_WRITES), .name = "lpush", .types = OP_TYPE_LIST,
-          .flags = OP_DENYOOM, .arguments = { .keys = 1, .repeat = 1 }, .numbers = { OP_TIME },
-          .options = LIST_RIGHT | LPUSH_XX | KV_AT_TIME, .rivals = { KV_AT_TIME }, .apply = lpush,
-          .cost = cost_put, .work = { .each = 1024 }, .notify = lpush_notify,
-          .wakes = { .on = OP_ON_LIST, .count = lpush_count });
+          .flags = OP_DENYOOM | OP_PUTS_BACK, .arguments = { .keys = 1, .repeat = 1 },
+          .numbers = { OP_TIME }, .options = LIST_RIGHT | LPUSH_XX | KV_AT_TIME,
+          .rivals = { KV_AT_TIME }, .apply = lpush, .cost = cost_put, .work = { .each = 1024 },
+          .notify = lpush_notify, .wakes = { .on = OP_ON_LIST, .count = lpush_count });
 
 /* Replies with up to `wanted` elements from one end of the list, and removes them. */
 static void pop(struct kv *kv, const struct op_context *ctx, struct opened *list, int64_t wanted)

@@ -71,7 +71,7 @@ OP_DEFINE(SET, LEVEL(3), ACL(OP_WRITES), .name = "set", .types = OP_TYPE_STRING,
           .flags = OP_DENYOOM, .arguments = { .keys = 1, .values = 1 }, .numbers = { OP_TIME },
           .options = SET_NX | SET_XX | SET_GET | SET_KEEPTTL | KV_AT_TIME,
           .rivals = { SET_NX | SET_XX, SET_KEEPTTL | KV_AT_TIME }, .get_option = SET_GET,
-          .apply = set, .cost = set_cost, .notify = set_notify);
+          .short_record = OP_SHORT_SET, .apply = set, .cost = set_cost, .notify = set_notify);
 
 static void cas(struct kv *kv, const struct op_context *ctx)
 {
@@ -100,10 +100,10 @@ static void cas(struct kv *kv, const struct op_context *ctx)
 
 /* RAFTKV.CAS key value; expiry, expected version (0: the key must be missing) -> the new
  * version. */
-OP_DEFINE(CAS, LEVEL(3), ACL(OP_WRITES), .name = "cas", .flags = OP_DENYOOM,
-          .arguments = { .keys = 1, .values = 1 }, .numbers = { OP_TIME, OP_NATURAL },
-          .options = KV_AT_TIME, .rivals = { KV_AT_TIME }, .apply = cas, .cost = set_cost,
-          .notify = set_notify);
+OP_DEFINE(CAS, LEVEL(3), ACL(OP_WRITES), .name = "cas", .acl_name = "raftkv.cas",
+          .flags = OP_DENYOOM, .arguments = { .keys = 1, .values = 1 },
+          .numbers = { OP_TIME, OP_NATURAL }, .options = KV_AT_TIME, .rivals = { KV_AT_TIME },
+          .short_record = OP_SHORT_CAS, .apply = cas, .cost = set_cost, .notify = set_notify);
 
 /* Whether the key of any pair exists. */
 static bool any_exists(const struct kv *kv, const struct kv_op *op)
@@ -309,8 +309,8 @@ static void getv(const struct kv *kv, const struct op_context *ctx)
 
 /* RAFTKV.GETV key -> array: the string, its version, ms until it expires (-1: never). Null if the
  * key is missing. */
-OP_DEFINE(GET_VERSION, LEVEL(3), ACL(OP_READS), .name = "getm", .types = OP_TYPE_STRING,
-          .arguments = { .keys = 1 }, .read = getv, .cost = get_cost);
+OP_DEFINE(GET_VERSION, LEVEL(3), ACL(OP_READS), .name = "getm", .acl_name = "raftkv.getv",
+          .types = OP_TYPE_STRING, .arguments = { .keys = 1 }, .read = getv, .cost = get_cost);
 
 /* -- Counters ---------------------------------------------------------------------------------- */
 

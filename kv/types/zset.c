@@ -103,7 +103,8 @@ static uint32_t zadd_count(const struct kv_op *op)
 /* ZADD key (score member)…; expiry if the key is new -> how many members are new, or with CH new or
  * changed. INCR takes one pair, and replies with the new score or null. */
 OP_DEFINE(ZADD, LEVEL(4), ACL(OP_WRITES), .name = "zadd", .types = OP_TYPE_ZSET,
-          .flags = OP_DENYOOM, .arguments = { .keys = 1, .repeat = 2 }, .numbers = { OP_TIME },
+          .flags = OP_DENYOOM | OP_PUTS_BACK, .arguments = { .keys = 1, .repeat = 2 },
+          .numbers = { OP_TIME },
           .options = ZADD_NX | ZADD_XX | ZADD_GT | ZADD_LT | ZADD_CH | ZADD_INCR | KV_AT_TIME,
           .rivals = { ZADD_NX | ZADD_XX, ZADD_NX | ZADD_GT | ZADD_LT, KV_AT_TIME },
           .is_valid = zadd_is_valid, .apply = zadd, .cost = cost_put, .work = { .each = 5632 },

@@ -168,7 +168,7 @@ static bool is_about_keys(const struct request *request)
 {
     if (request->type != REQUEST_OP)
         return request->type == REQUEST_SCRIPT || request->type == REQUEST_WAIT;
-    return !kv_op_is_literal(&request->op) && request->op.opcode != KV_OP_WATCH;
+    return !kv_op_has_flag(&request->op, OP_INTERNAL_READ);
 }
 
 /* Whether a request must wait for current ACL users: those that the node executes without the store
@@ -250,8 +250,7 @@ enum step input_offer(struct client *client, const struct request *request)
     struct request offered = *request;
     if (!client_is_forwarded(client))
         offered.acl_hash = client_acl_hash(client);
-    if (offered.op.arguments_size > KV_BREATH_BYTES && offered.type == REQUEST_OP &&
-        kv_op_is_multi(&offered.op)) {
+    if (offered.op.arguments_size > KV_BREATH_BYTES && offered.type == REQUEST_OP) {
         const struct kv_breath breath = breath_of(&client->clients->owner.steps);
         kv_op_note_contents(&offered.op, &breath);
     }

@@ -89,8 +89,8 @@ static const char *name_of(const struct kv_op *op)
 {
     if (op == NULL)
         return "set";
-    if (kv_op_is_multi(op))
-        return "\"a transaction or script\"";
+    if (kv_op_def(op->opcode)->log_name != NULL)
+        return kv_op_def(op->opcode)->log_name;
     const char *name = kv_opcode_name(kv_opcode_index(op->opcode));
     return name != NULL ? name : "other";
 }

@@ -558,9 +558,9 @@ const char *acl_check_op(const struct acl *acl, const struct command *command,
 /* The command of Redis that an op of the text protocol stands for. */
 static const char *command_name_of(enum kv_opcode opcode)
 {
-    if (opcode == KV_OP_CAS)
-        return "raftkv.cas";
-    return opcode == KV_OP_GET_VERSION ? "raftkv.getv" : kv_op_def(opcode)->name;
+    const struct kv_op_def *def = kv_op_def(opcode);
+
+    return def->acl_name != NULL ? def->acl_name : def->name;
 }
 
 /* NULL, or the command that the user may not run. */

@@ -110,15 +110,12 @@ static void keep_logged_reply(struct node *node, struct forward_queue *queue,
     const struct kv_op op = kv_record_op(record);
     struct kv_argument item = { 0 };
     struct kv_argument literal;
-    struct kv_op last;
     size_t offset = 0;
 
     while (kv_op_next(&op, &offset, &item))
         steps_add(&node->steps);
     size_t before = queue->kept.size;
-    offset = 0;
-    if (!kv_op_is_multi(&op) || !kv_op_decode(item.bytes, item.size, &last) ||
-        !kv_op_is_literal(&last) || !kv_op_next(&last, &offset, &literal)) {
+    if (!kv_multi_ends_with_literal(&op, &item, &literal)) {
         forward_queue_at(queue, queue->seen)->outcome = FORWARDED_REPLY_LOST;
         return;
     }
@@ -167,12 +164,8 @@ static void apply_next(struct node *node, struct forward_queue *queue,
 static bool only_moves_clock(const struct kv_record *record)
 {
     const struct kv_op op = kv_record_op(record);
-    struct kv_argument item;
-    struct kv_op only;
-    size_t offset = 0;
 
-    return kv_op_is_multi(&op) && op.count == 1 && kv_op_next(&op, &offset, &item) &&
-           kv_op_decode(item.bytes, item.size, &only) && kv_op_is_literal(&only);
+    return kv_multi_is_only_literal(&op);
 }
 
 /* Finds the queue with the forwarded request that became this record, and the request's number. */

@@ -26,7 +26,7 @@ static bool serve_op(struct node *node, const struct pending_list *list,
     kv_op_read(pending_list_bytes(list, pending), pending->size, &op);
     op.slot = key->slot;
     op.key_hash = key->hash;
-    if (!kv_op_is_literal(&op) && !node_acl_is_current(node, pending->acl_hash)) {
+    if (!node_acl_is_current(node, pending->acl_hash) && !kv_op_has_flag(&op, OP_CONSTANT_REPLY)) {
         node_reply_acl_changed(&listener);
         return true;
     }
