@@ -204,7 +204,8 @@ bool kv_op_copies(const struct kv_op *op)
     return executes_any(op, copies, MULTI_HAS_COPY);
 }
 
-/* The price of a key or an element, for ops that have none of their own. */
+/* The default fixed work (kv/op/work.h) for each key or element that an op names. It applies if the
+ * op's descriptor sets no price. */
 static uint32_t usual_work(const struct kv_op_def *def)
 {
     if ((def->types & (OP_TYPE_ZSET | OP_TYPE_STREAM)) != 0)

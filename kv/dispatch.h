@@ -54,13 +54,14 @@ uint32_t kv_op_blocking_keys(const struct kv_op *op);
 /* Whether the op takes an element that clients may wait for, and gives it to another key: BLMOVE. */
 bool kv_op_moves_element(const struct kv_op *op);
 
-/* The work that follows from the op's bytes alone (kv/op/work.h). The op need not be valid; one with an
- * unknown opcode, such as a script, pays for each argument. */
+/* An op's fixed work: the time, in about nanoseconds, that can be estimated from its arguments
+ * without the store (kv/op/work.h). The op need not be valid; one with an unknown opcode, such as a
+ * script, is charged for each argument. */
 uint64_t kv_op_fixed_work(const struct kv_op *op, const struct kv_breath *breath);
-/* No op of fewer bytes has more fixed work than a quarter of KV_WORK_MAX. */
+/* An op smaller than this many bytes has at most KV_WORK_MAX / 4 of fixed work (kv/op/work.h). */
 #define KV_OP_HUGE_SIZE (1u << 20)
-/* By how much a transaction with this fixed work lowers the bound on the work that depends on the data. At
- * least a quarter of that is left. */
+/* A transaction with very much fixed work leaves its entry a smaller budget for data-dependent work
+ * (kv/op/work.h). Returns the reduction, which leaves at least a quarter of the budget. */
 static inline uint64_t kv_work_excess(uint64_t fixed_work)
 {
     return fixed_work > KV_WORK_MAX / 4 ? fixed_work - KV_WORK_MAX / 4 : 0;

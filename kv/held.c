@@ -5,8 +5,9 @@
 
 #define NAME_SIZE (KV_HELD_TAG_SIZE + 8 + 8 + 4)
 #define CLOCK_SIZE 8
-#define FRONT_SIZE (CLOCK_SIZE + KV_OP_HEADER_SIZE) /* of a value, before the op's arguments */
-#define NO_KEY (-2)                                 /* the reply of KV_OP_TTL for a missing key */
+/* the bytes of a held pop's value that come before the arguments of its op */
+#define FRONT_SIZE (CLOCK_SIZE + KV_OP_HEADER_SIZE)
+#define NO_KEY (-2) /* the reply of KV_OP_TTL for a missing key */
 
 bool kv_op_holds(const struct kv_op *op)
 {
@@ -62,7 +63,8 @@ struct kv_op kv_put_back_of(const struct kv_op *pop, int64_t expires_unix_ms)
 
 /* -- Parts ------------------------------------------------------------------------------------- */
 
-/* Looks up one part of the held pop that `release` names. `found` borrows `name`. */
+/* A held pop is stored as one or more keys, its parts. Looks up one part of the held pop that the
+ * op `release` names. `found` borrows `name`. */
 static bool find_part(const struct kv *held, const struct kv_op *release, uint32_t part,
                       uint8_t name[NAME_SIZE], struct found *found)
 {
@@ -73,7 +75,8 @@ static bool find_part(const struct kv *held, const struct kv_op *release, uint32
     return op_find(held, &(struct kv_argument){ name, NAME_SIZE }, found);
 }
 
-/* The size of all parts together; 0: the pop is not held. */
+/* The size in bytes of a held pop, summed over the keys that store its parts; 0: the pop is not
+ * held. */
 static size_t size_of(const struct kv *held, const struct kv_op *release)
 {
     uint8_t name[NAME_SIZE];
@@ -100,7 +103,8 @@ static void write_parts(struct kv *held, const struct kv_op *release, const uint
     }
 }
 
-/* Removes all parts. `bytes` gets what they had, unless it is NULL. */
+/* Deletes the keys that store a held pop. Their values are first copied to `bytes`, unless that is
+ * NULL. */
 static void remove_parts(struct kv *held, const struct kv_op *release, uint8_t *bytes)
 {
     uint8_t name[NAME_SIZE];
@@ -118,11 +122,12 @@ static void remove_parts(struct kv *held, const struct kv_op *release, uint8_t *
 
 /* -- Holding ----------------------------------------------------------------------------------- */
 
-/* The strings and scores of a pop's reply, encoded as arguments: the key, then each element, or each
- * member and its score. */
+/* Collects what a pop has taken from the pop's reply, encoded as op arguments: the key, then each
+ * element, or each member and its score. */
 struct taken {
     struct kv *held;
-    const struct kv_listener *listener; /* gets the reply too; or NULL */
+    /* the client's listener, to which the reply is passed on; may be NULL */
+    const struct kv_listener *listener;
     uint8_t *bytes;
     size_t size, capacity;
     uint32_t count;
@@ -154,8 +159,9 @@ static void take(void *context, const struct kv_reply *reply)
     taken->count++;
 }
 
-/* Writes the key, and then all other arguments in reverse. So pushes restore the order of a list, and
- * each score comes before its member, as a sorted set takes them. */
+/* Writes the arguments of the op that undoes a pop: the key, then the popped elements in reverse.
+ * So a push restores the order of a list, and each score comes before its member, as a sorted set
+ * takes them. */
 static void reverse(const struct taken *taken, uint8_t *bytes)
 {
     const struct kv_op all = { .arguments = taken->bytes, .arguments_size = taken->size };
@@ -183,7 +189,8 @@ static void hold(const struct taken *taken, const struct kv_op *release, struct 
     put_back->arguments = bytes + FRONT_SIZE;
     put_back->arguments_size = taken->size;
     kv_op_encode(put_back, bytes + CLOCK_SIZE);
-    remove_parts(held, release, NULL); /* parts of two pops must never mix */
+    /* delete an older held pop of the same name, so that their parts never mix */
+    remove_parts(held, release, NULL);
     write_parts(held, release, bytes, size);
     op_scratch_release(held, bytes, size);
 }
@@ -210,8 +217,9 @@ void held_apply_pop(struct kv *kv, const struct kv_record *record,
 
 /* -- Releasing --------------------------------------------------------------------------------- */
 
-/* Reads the op in a held pop's value, or in its first part, and returns how many elements that puts
- * back. 0: there is no such op, since an image had other bytes. */
+/* A held pop's value has the op that undoes the pop. Parses that op from the value, or from its
+ * first part, and returns how many elements it puts back. 0: the bytes are no such op, which only a
+ * malformed snapshot can cause. */
 static uint32_t read_put_back(const uint8_t *bytes, size_t size, struct kv_op *op)
 {
     if (size < CLOCK_SIZE || !op_parse(bytes + CLOCK_SIZE, size - CLOCK_SIZE, op) ||
@@ -225,7 +233,8 @@ static void note_error(void *context, const struct kv_reply *reply)
     *(bool *)context = reply->type == KV_REPLY_ERROR;
 }
 
-/* A key that has got another type has lost its other elements too, so these are dropped. */
+/* Puts the elements of a held pop back into their key. If the key now has another type, they are
+ * dropped, as its other elements were. */
 static void return_elements(struct kv *held, const struct kv_op *release, size_t size)
 {
     const struct kv_observer *observer = held->store->observer;
@@ -236,7 +245,8 @@ static void return_elements(struct kv *held, const struct kv_op *release, size_t
 
     remove_parts(held, release, bytes);
     const uint32_t elements = read_put_back(bytes, size, &put_back);
-    /* A pop may take more than any op in the log can carry, which the check would refuse. */
+    /* A pop may have taken more bytes than an op in the log may have. kv_op_check() would refuse
+     * the op that undoes such a pop, so that op is not checked. */
     if (elements > 0 && (size > KV_OP_SIZE_MAX || kv_op_check(&put_back, &breath)))
         kv_op_apply(held, &put_back,
                     &(struct kv_listener){ .on_reply = note_error, .context = &is_lost });
@@ -269,7 +279,8 @@ static void release_cost(const struct estimate *estimate)
     cost_replies(estimate, 0);
 }
 
-/* RELEASE; the client and the sequence of a held pop -> OK. */
+/* RELEASE; the identity (client, sequence) of a held pop's record -> OK. Deletes the held pop; with
+ * RELEASE_RETURN, puts its elements back first. */
 OP_DEFINE(RELEASE, LEVEL(5), ACL(OP_WITHOUT_KEYS), .flags = OP_RELEASES | OP_NOT_IN_SCRIPTS,
           .numbers = { OP_INTEGER, OP_INTEGER }, .options = RELEASE_RETURN, .apply = release,
           .cost = release_cost);
@@ -282,7 +293,8 @@ struct visitor {
     uint32_t database;
 };
 
-/* Only a part that a release would find is reported; an image may have had others. */
+/* Visits one key of the database of held pops. A malformed snapshot may have left keys there that
+ * no RELEASE could find, and those are skipped. */
 static void on_part(void *context, const uint8_t *key, size_t key_size,
                     const struct kv_value *value)
 {

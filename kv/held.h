@@ -23,22 +23,26 @@
 
 #define KV_HELD_PART_BYTES (1u << 20)
 
-/* The option of KV_OP_RELEASE: put the elements back. Without it, their delivery is confirmed. */
+/* The option of KV_OP_RELEASE that puts the popped elements back into their key. Without it, the
+ * release confirms that the client has got them. */
 #define RELEASE_RETURN 0x0001u
 
-/* Whether the op is a pop that holds its elements; or a KV_OP_RELEASE that confirms a delivery. */
+/* kv_op_holds(): whether the op is a pop whose elements the store keeps until they are delivered.
+ * kv_op_confirms(): whether the op is a KV_OP_RELEASE that confirms such a delivery. */
 bool kv_op_holds(const struct kv_op *op);
 bool kv_op_confirms(const struct kv_op *op);
 
 struct kv_held {
-    uint64_t client, sequence; /* the identity of the pop's record */
+    /* the request identity in the pop's log record, which names the held pop */
+    uint64_t client, sequence;
     uint32_t database;
     uint32_t elements;
-    uint64_t clock_ms; /* the log clock of the pop */
-    uint64_t version;  /* a later pop has a higher one */
+    uint64_t clock_ms; /* the log clock at which the pop was applied */
+    uint64_t version;  /* orders held pops: a later pop has a higher version */
 };
 
-/* The op that releases a held pop. It needs only the identity and the database. */
+/* Makes the KV_OP_RELEASE that ends a held pop. Only the identity and the database of `held` are
+ * read. */
 struct kv_op kv_release_of(const struct kv_held *held, uint32_t options);
 
 /* Calls `visit` for each held pop, in no order. `visit` must not change the store. */
@@ -48,10 +52,12 @@ bool kv_has_held(const struct kv *kv);
 
 /* The expiry of the key that a pop would take from now, as Unix time in ms; 0: there is none. */
 int64_t kv_pop_expires_unix_ms(const struct kv *kv, const struct kv_op *pop);
-/* The op that undoes a pop, still without its arguments: the key, then the elements or the scores and
- * members, the last one first. If the key is gone by then, it gets this expiry. */
+/* Makes the push or add that undoes a pop. The caller appends the arguments: the key, then the
+ * elements or the scores and members, in reverse order of popping. If the op has to create the key
+ * again, the key gets the expiry `expires_unix_ms`. */
 struct kv_op kv_put_back_of(const struct kv_op *pop, int64_t expires_unix_ms);
 
-/* For kv_apply(): executes the pop of a record that has an identity and KV_HOLD. */
+/* For kv_apply(): executes a blocked client's pop that has the option KV_HOLD, and stores the
+ * popped elements under the record's identity until they are released. */
 void held_apply_pop(struct kv *kv, const struct kv_record *record,
                     const struct kv_listener *listener);

@@ -74,7 +74,7 @@ static bool next_watched(const struct kv_op *op, struct watched *watched)
     return true;
 }
 
-/* Returns the offset of the first op. */
+/* Skips the watched keys of a transaction, and returns the offset of its first op. */
 static size_t skip_watched(const struct kv_op *op, const struct kv_breath *breath)
 {
     struct kv_argument skipped;
@@ -177,7 +177,8 @@ static bool begin(const struct kv *kv, const struct op_context *ctx, size_t *off
     return true;
 }
 
-/* What a huge transaction takes from the bound on the work that depends on the data. */
+/* By how much this transaction's fixed work reduces the budget for data-dependent work
+ * (kv/op/work.h). 0 unless the transaction is huge. */
 static uint64_t excess_of(const struct kv *kv, const struct kv_op *op)
 {
     if (kv_op_size(op) < KV_OP_HUGE_SIZE)

@@ -78,7 +78,8 @@ static inline uint64_t op_mix(uint64_t x)
     return x ^ x >> 31;
 }
 
-/* The store's breath, for walks over an op that count no steps. */
+/* Returns the callback that lets the node send heartbeats during long work in the store. It is for
+ * loops over an op's arguments that do not call kv_step(). */
 static inline struct kv_breath kv_breath_of(const struct kv *kv)
 {
     const struct kv_allocator *allocator = &kv->items.pages->memory.allocator;

@@ -121,12 +121,12 @@ struct op_wakes {
     uint32_t (*count)(const struct kv_op *op);
 };
 
-/* The op's fixed work (kv/op/work.h), in about nanoseconds: what it takes on large or awkward values,
- * apart from the work that it asks for when it runs. Part of what a log means. If both fields are 0,
- * `each` is the usual price of its type. */
+/* The op's fixed work (kv/op/work.h), in about nanoseconds: its time on large or awkward values,
+ * apart from the data-dependent work that it reserves when it runs. All nodes must agree on these
+ * prices. If both fields are 0, `each` is the default price of the op's type. */
 struct op_work {
     uint16_t once;
-    uint16_t each; /* for each repeated group of arguments, and at least once */
+    uint16_t each; /* the price of each repeated group of arguments; charged at least once */
 };
 
 /* The log has short records for the plainest forms of three ops (kv/record.h). */

@@ -78,7 +78,9 @@ struct kv_op {
     /* One or two arguments that are not encoded yet, so that a value is copied only once, to its
      * final place. */
     struct kv_argument pair[2];
-    uint8_t contents; /* not encoded: what kv_op_note_contents() has found; 0: it was not called */
+    /* for a transaction: whether its ops write or copy, cached by kv_op_note_contents(); 0: not
+     * cached. Not encoded */
+    uint8_t contents;
     /* Not encoded: where the store looks for the first key, if that is known. */
     uint32_t slot;
     uint64_t key_hash; /* 0: not known yet */

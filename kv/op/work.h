@@ -28,23 +28,26 @@
 
 #include "kv/op/context.h"
 
-#define WORK_ELEMENT 8u   /* to pass an element in a walk */
-#define WORK_LOOK 256u    /* to look for a key, or for a member in a set */
-#define WORK_MEMBER 512u  /* to put a member into a new set, besides WORK_BYTE for each byte */
-#define WORK_BYTE 4u      /* to copy, hash and store a byte */
-#define WORK_KEY 1024u    /* to read or write a short string among millions of keys */
-#define WORK_CHANGE 2048u /* to change an element somewhere in a large collection */
-/* An op with so little work is never refused: the bound on fixed work limits how many there are. */
+#define WORK_ELEMENT 8u /* the price of visiting one element of a collection */
+#define WORK_LOOK 256u  /* the price of looking up a key, or a member of a set */
+/* the price of adding a member to a new set, besides WORK_BYTE for each byte */
+#define WORK_MEMBER 512u
+#define WORK_BYTE 4u   /* the price of copying, hashing and storing one byte */
+#define WORK_KEY 1024u /* the price of reading or writing a short string among millions of keys */
+#define WORK_CHANGE 2048u /* the price of changing one element of a large collection */
+/* An op that asks for no more data-dependent work than this is never refused. The bound on a
+ * request's fixed work already limits the number of such ops. */
 #define WORK_SHORT 4096u
 
-/* How much work the op may still do before it is refused. */
+/* How much of the budget for data-dependent work is left for this op, in about nanoseconds. */
 uint64_t work_left(const struct kv *kv, const struct op_context *ctx);
-/* Adds work that was done to that of the entry, or of the transaction of reads. */
+/* Charges work that was already done to the budget of the current log entry, or of the current
+ * read-only transaction. */
 void work_count(const struct kv *kv, const struct op_context *ctx, uint64_t work);
 /* Reserves work that the op is about to do. If too little is left, replies with an error and
  * returns false. */
 bool work_take(const struct kv *kv, const struct op_context *ctx, uint64_t work);
-/* Replies with KV_TOO_MUCH. */
+/* Refuses the op with the error KV_TOO_MUCH. `bound` says which limit it would exceed. */
 void work_refuse(const struct op_context *ctx, enum kv_bound bound);
 
 /* `count` times `price`, capped at a value that every limit refuses and that can be added up 2^26
@@ -57,7 +60,7 @@ static inline uint64_t work_times(uint64_t count, uint64_t price)
                                                                                  : work;
 }
 
-/* The work to make a set of so many members and bytes. */
+/* The work, in about nanoseconds, to build a set of `count` members with `bytes` bytes in all. */
 static inline uint64_t work_to_build(uint64_t count, uint64_t bytes)
 {
     return work_times(count, WORK_MEMBER) + work_times(bytes, WORK_BYTE);
@@ -69,14 +72,15 @@ static inline uint64_t work_to_look(uint64_t count, uint64_t bytes, uint64_t oth
     return work_times(count * WORK_LOOK + bytes, others);
 }
 
-/* The work to walk a collection. */
+/* The work, in about nanoseconds, to visit all elements of a collection of this size. */
 static inline uint64_t work_to_walk(uint64_t count, uint64_t bytes)
 {
     return count * WORK_ELEMENT + bytes / 4;
 }
 
-/* The work to take a range of members out of a large sorted set's index of names. A short range goes
- * member by member. After a longer one the index is cleaned later, or rebuilt if few members are left. */
+/* The work to remove `count` members from the name index of a large sorted set, after they were
+ * removed by rank or score. A few are removed one by one. For more, the index is cleaned later, or
+ * rebuilt if few members are left. */
 static inline uint64_t work_to_unindex(uint64_t count)
 {
     return (count < 128 ? count : 128) * WORK_CHANGE;
@@ -95,7 +99,7 @@ static inline bool reply_is_counted(const struct store *store)
     return store->counted != NULL;
 }
 
-/* How many bytes the reply may still have. */
+/* How many more bytes the current reply may have before it exceeds the limit on a reply's size. */
 static inline uint64_t reply_room(const struct store *store)
 {
     return store->reply_bytes < store->limits.reply_max
@@ -105,5 +109,5 @@ static inline uint64_t reply_room(const struct store *store)
 
 /* Whether the reply has room for `size` more bytes. If not, replies with an error. */
 bool reply_fits(const struct store *store, const struct op_context *ctx, uint64_t size);
-/* What an element of a reply takes at least, besides its bytes. */
+/* The least overhead, in bytes, that each element adds to the size of a reply. */
 #define REPLY_ELEMENT_BYTES 16u

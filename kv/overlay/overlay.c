@@ -11,8 +11,8 @@
 
 /* -- Life -------------------------------------------------------------------------------------- */
 
-/* The store does not change while the overlay borrows it, so values outside its slabs need no
- * copy. */
+/* Lets the overlay share a large value of the store instead of copying it. That is safe for values
+ * outside the store's slabs, since the store does not change while the overlay borrows it. */
 static void *keep(void *context, const uint8_t *bytes, size_t size)
 {
     (void)context, (void)size;
@@ -47,7 +47,8 @@ void kv_overlay_free(struct kv_overlay *overlay)
     overlay->allocator.release(overlay->allocator.context, overlay, sizeof *overlay);
 }
 
-/* Frees whole tables and slabs: to remove the keys one by one would hash each of them again. */
+/* Empties one database of the overlay by freeing whole tables and slabs. Removing the keys one by
+ * one would hash each of them again. */
 static void forget_keys(struct overlay_part *part)
 {
     struct kv *own = part->own;
@@ -94,7 +95,8 @@ void kv_overlay_begin(struct kv_overlay *overlay, const struct kv *kv, uint64_t 
     own->unix_ms = store->unix_ms;
     own->changes = store->changes;
     own->limits = store->limits;
-    own->work_before = own->work; /* the overlay's writes will be the first of their log entry */
+    /* the overlay's writes come first in their log entry, so they have its whole work budget */
+    own->work_before = own->work;
     own->element_size_max = store->element_size_max;
 }
 
@@ -149,7 +151,8 @@ static void note_key(struct overlay_part *part, struct kv_key *key, bool is_new)
     part->slots[position.slot / 64] |= UINT64_C(1) << position.slot % 64;
 }
 
-/* Returns the op with the slot and hash of its first key. */
+/* Makes sure that the overlay's own store has each key that the op names. Returns a copy of the op
+ * with the slot and hash of its first key filled in. */
 static struct kv_op note_keys(struct kv_overlay *overlay, const struct kv_op *op, bool are_new)
 {
     const struct kv_op_def *def = kv_op_def(op->opcode);
@@ -245,7 +248,9 @@ static void search(struct kv_overlay *overlay, const struct kv_op *op,
         overlay_scan(part, &there, listener);
 }
 
-/* All keys that the op names are there, so it adds none. Those that it removes become tombstones. */
+/* Applies an op that names its keys. Those are first copied into the overlay's own store, as
+ * tombstones if they are missing. Keys that the op deletes become tombstones again, so that they
+ * still hide the real store's keys. */
 static void apply_to_keys(struct kv_overlay *overlay, const struct kv_op *op,
                           const struct kv_listener *listener)
 {

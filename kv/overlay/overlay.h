@@ -14,20 +14,23 @@
 
 struct kv_overlay; /* opaque */
 
-/* Creates an overlay that can be used again and again. It takes half a MiB for each database
- * whose keys it has looked up. `hash_key` is that of the stores that it will borrow. */
+/* Creates a reusable overlay. It takes half a MiB for each database whose keys it has looked up.
+ * `hash_key` must be the hash key of the stores that it will overlay. */
 struct kv_overlay *kv_overlay_new(const struct kv_allocator *allocator, const uint8_t *hash_key);
 void kv_overlay_free(struct kv_overlay *overlay); /* accepts NULL */
 
 /* Borrows `kv` until kv_overlay_end(). `clock_ms` is the clock of the log entry that the ops
  * would be in; not 0. */
 void kv_overlay_begin(struct kv_overlay *overlay, const struct kv *kv, uint64_t clock_ms);
-void kv_overlay_end(struct kv_overlay *overlay); /* harmless if none has begun */
+void kv_overlay_end(struct kv_overlay *overlay); /* does nothing if the overlay has not begun */
 
-/* The memory that the overlay holds. While it lasts, the store counts `pages` as its own too. */
+/* The memory that an overlay holds. Until the overlay ends, the store's memory figure includes
+ * `pages` too. */
 struct kv_overlay_bytes {
-    uint64_t keys;  /* all keys that its ops have named, and their hash tables */
-    uint64_t pages; /* new and copied pages of large collections */
+    /* bytes of the keys that the overlay's ops have named, and of their hash tables */
+    uint64_t keys;
+    /* bytes of the pages of large collections that the overlay has made or copied */
+    uint64_t pages;
 };
 struct kv_overlay_bytes kv_overlay_bytes(const struct kv_overlay *overlay);
 
@@ -48,13 +51,14 @@ void kv_overlay_apply(struct kv_overlay *overlay, const struct kv_op *op,
 
 /* -- Entries that the store has not applied yet ------------------------------------------------ */
 
-/* An overlay can run ahead of its store by whole log entries. Begin it with the clock of the first,
- * replay that entry's records, and call kv_overlay_next_entry() before each further entry: it has its
- * own clock, and its own bound on work. */
+/* An overlay can replay log entries that its store has not applied yet. Begin it with the log clock
+ * of the first entry, and replay that entry's records. Call kv_overlay_next_entry() before each
+ * further entry, since each has its own log clock and work budget. */
 void kv_overlay_next_entry(struct kv_overlay *overlay, uint64_t clock_ms);
-/* Does to the keys what kv_apply() will do. The record's bytes are borrowed until kv_overlay_end().
- * Returns false if the record changes something else, such as users: end the overlay then. The change
- * feed stays that of the store. */
+/* Applies a log record to the overlay, before the store applies it. The record's bytes are borrowed
+ * until kv_overlay_end(). Returns false if the record changes more than keys, such as ACL users:
+ * the caller must then end the overlay. The change feed does not show replayed records. */
 bool kv_overlay_replay(struct kv_overlay *overlay, const struct kv_record *record);
-/* Whether an expiry that a replayed record has set may have passed, by the overlay's clock. */
+/* Whether a key whose expiry was set by a replayed log record may have expired, by the overlay's
+ * clock. */
 bool kv_overlay_has_expired(const struct kv_overlay *overlay);

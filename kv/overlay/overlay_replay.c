@@ -1,4 +1,5 @@
-/* Log entries on an overlay, before the store has applied them. */
+/* Replays log entries on an overlay, so that scripts see writes that the store has not applied
+ * yet. */
 #include "kv/base/bytes.h"
 #include "kv/held.h"
 #include "kv/overlay/state.h"
@@ -12,8 +13,8 @@ void kv_overlay_next_entry(struct kv_overlay *overlay, uint64_t clock_ms)
     own->work_before = own->work;
 }
 
-/* Keys that get their expiry from another key need no note: the store has that expiry, or an earlier
- * op has given it. */
+/* Tracks the earliest expiry that a replayed op sets. An expiry that is copied from another key is
+ * not tracked: the store already has it, or an earlier replayed op has set it. */
 static void note_expiry(struct kv_overlay *overlay, const struct kv_op *op)
 {
     uint64_t expires_ms;
@@ -58,7 +59,8 @@ bool kv_overlay_replay(struct kv_overlay *overlay, const struct kv_record *recor
 {
     const struct kv_op op = kv_record_op(record);
 
-    if (kv_op_holds(&op)) /* it writes to a database that overlays do not have */
+    /* a held pop is stored in the database KV_HELD, which overlays do not have */
+    if (kv_op_holds(&op))
         return false;
     return kv_op_is_multi(&op) ? replay_multi(overlay, &op) : replay_op(overlay, &op);
 }

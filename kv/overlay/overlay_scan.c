@@ -49,7 +49,7 @@ struct merge {
     const struct kv_listener *listener;
     struct glob glob;
     bool has_pattern;
-    int elements; /* elements of the store's reply so far */
+    int elements; /* how many elements of the store's SCAN reply have arrived so far */
     uint32_t found_count;
     int64_t new_count;
     struct kv_argument found[SCAN_KEYS_MAX + SCAN_BUCKET_KEYS_MAX];
@@ -145,7 +145,7 @@ static void scan(const struct overlay_part *overlay, const struct kv_op *op,
     kv_ask(overlay->kv, op, overlay->own->store->clock_ms,
            &(struct kv_listener){ on_element, &merge });
     if (merge.elements == 1)
-        return; /* the reply was an error */
+        return; /* the store has replied to SCAN with an error */
     merge.glob = (struct glob){ pattern.bytes, pattern.size, FIND_STEPS_MAX };
     if (has_new)
         each_own_key(overlay, count_new, &merge);

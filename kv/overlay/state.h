@@ -6,19 +6,21 @@
 
 /* The overlay's view of one database. */
 struct overlay_part {
-    const struct kv *kv; /* the real database beneath it; SWAPDB on the overlay changes which */
-    struct kv *own;      /* every key that an op has named; a missing one as a tombstone */
+    /* the real database that this part overlays; a SWAPDB on the overlay changes it */
+    const struct kv *kv;
+    /* private copies of the keys that ops have named; a missing key is stored as a tombstone */
+    struct kv *own;
     uint64_t slots[KV_SLOTS / 64]; /* a bit for each slot in which `own` has keys */
-    uint64_t hidden;               /* keys of `kv` that are in `own` too */
-    bool is_cleared;               /* after FLUSHDB: keys that are not in `own` count as deleted */
+    uint64_t hidden; /* how many keys of the real database `kv` are shadowed by a key in `own` */
+    bool is_cleared; /* after FLUSHDB: keys that are not in `own` count as deleted */
 };
 
 struct kv_overlay {
     struct kv_allocator allocator;
     bool has_begun;
     uint64_t pages_bytes; /* the store's page memory when the overlay began */
-    uint64_t
-        replayed_expiry_ms; /* the earliest expiry that a replayed op gives; UINT64_MAX: none */
+    /* the earliest expiry that a replayed op has set; UINT64_MAX: none */
+    uint64_t replayed_expiry_ms;
     struct kv *own;
     struct overlay_part parts[KV_DATABASES];
 };

@@ -45,7 +45,8 @@ struct kv_observer {
     void (*on_event)(void *context, const struct kv_event *event); /* NULL: events cost nothing */
     void (*on_swap)(void *context);  /* after SWAPDB, FLUSHDB or FLUSHALL. NULL: ignored */
     void (*on_users)(void *context); /* ACL users have changed (kv/types/acl.h). NULL: ignored */
-    /* A held pop was returned (kv/held.h). `is_lost`: its key has refused the elements. NULL: ignored */
+    /* Called when the elements of a held pop are put back (kv/held.h). `is_lost`: their key could
+     * not take them, so they are dropped. May be NULL. */
     void (*on_return)(void *context, uint32_t elements, bool is_lost);
     void *context;
     uint64_t changes_max; /* the change feed's size limit in bytes; 0: the feed is off */

@@ -6,7 +6,8 @@
 #include "kv/store/chunk_hash.h"
 
 _Static_assert(KV_DATABASES == 1u << 4, "all that fits is a number");
-/* In the byte for database and type: the item is an ACL user, or a part of a held pop. */
+/* Special values of a snapshot item's byte for database and type: the item is no key, but an ACL
+ * user or a part of a held pop (kv/held.h). */
 #define USER 15
 #define HELD 14
 

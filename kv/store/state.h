@@ -95,7 +95,9 @@ struct store {
     struct kv_limits limits;
     /* the work of all writes so far, and of those before the current entry (kv/op/work.h) */
     uint64_t work, work_before;
-    uint64_t read_work;                 /* reads in a transaction fail once this is KV_WORK_MAX */
+    /* the work charged so far to reads within transactions; further reads fail once it reaches
+     * KV_WORK_MAX */
+    uint64_t read_work;
     const struct kv_listener *counted;  /* the listener whose reply is being measured; or NULL */
     uint64_t reply_bytes;               /* the size of that reply so far */
     const struct kv_observer *observer; /* gets notifications; or NULL */
@@ -170,7 +172,7 @@ static inline uint64_t kv_pages_size(const struct kv *kv, const struct kv_item *
 /* kv_new() for a store that is never compared or saved, such as an overlay's. It hashes no value. */
 struct kv *kv_new_without_digests(const struct kv_allocator *allocator, const uint8_t *hash_key);
 
-/* The result of looking up a key: its slot and hash, and its item if it exists. */
+/* Where a key is in the hash table, or would be: its slot and hash, and its item if it exists. */
 struct key_position {
     const uint8_t *key;
     uint32_t key_size;
@@ -189,8 +191,9 @@ void kv_prefetch_line(const struct kv *kv, uint32_t slot, uint64_t cursor);
  * keys are about to be written: if the last write added a key, these probably do too. */
 void kv_prefetch_growth(const struct kv *kv, const struct kv_key *keys, uint32_t count);
 
-/* Sets the key at `position` to `item`, and updates digests and expiry. The caller counts versions.
- * The root of a large collection is the store's from then on; that of the old value is dropped. */
+/* Sets the key at `position` to `item`, and updates digests and expiry. The caller assigns the
+ * version. If the value is a large collection, the store takes over the reference to its tree; the
+ * old value's tree is released. */
 void kv_write_item(struct kv *kv, struct key_position *position, const struct kv_item *item);
 /* kv_write_item() in two steps, for a caller that changes the old value in place. kv_open_item()
  * lets a snapshot in progress save the old item, and then either drops its root or hands it over to
@@ -241,7 +244,7 @@ void kv_empty_slot(struct kv *kv, uint32_t slot);
 #define KV_HELD_TAG_SIZE 3
 void kv_held_tag(uint32_t database, uint8_t tag[KV_HELD_TAG_SIZE]);
 uint32_t kv_held_slot(uint32_t database);
-/* Drops the held pops of a database. */
+/* Deletes the held pops (kv/held.h) that were taken from this database. */
 void kv_clear_held(struct kv *kv);
 
 /* Removes a key, given the result of its look-up or its item's handle. */

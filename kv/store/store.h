@@ -40,10 +40,11 @@ void kv_count_keys(const struct kv *kv, uint32_t number, uint64_t *keys, uint64_
 bool kv_has_cleared(const struct kv *kv);
 void kv_free_cleared(struct kv *kv, uint32_t blocks);
 
-/* The most work that depends on the data, for the writes of one entry or for one read; and the most fixed
- * work of one request: about 17 s (kv/op/work.h). All nodes must agree on this number. */
+/* The work budget, in about nanoseconds: some 17 s (kv/op/work.h). It bounds the data-dependent
+ * work of one entry's writes, or of one read; and the fixed work of one request. All nodes must
+ * agree on this number. */
 #define KV_WORK_MAX (UINT64_C(1) << 34)
-/* The bound for the reads within the transactions of one entry. */
+/* The work budget that all reads within the transactions of one log entry share (kv/op/work.h). */
 #define KV_ENTRY_READ_WORK_MAX (KV_WORK_MAX / 4)
 
 /* Limits on ops, which hold until they are set again. A new store is below feature level 5, and has
@@ -110,7 +111,7 @@ struct kv_stats {
     uint64_t keys;         /* includes expired keys that are not yet freed */
     uint64_t expiring;     /* how many of them have an expiry */
     uint64_t users;        /* ACL users (kv/types/acl.h) */
-    uint64_t held;         /* parts of held pops (kv/held.h) */
+    uint64_t held;         /* the number of keys that store held pops (kv/held.h) */
     uint64_t memory_bytes; /* allocated for keys, values and all structures */
     /* The memory if COPY had shared no pages. A snapshot has each copy whole, so a restart needs
      * this much. */

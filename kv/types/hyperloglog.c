@@ -389,8 +389,8 @@ OP_DEFINE(PFMERGE, LEVEL(5), ACL(OP_UPDATES, OP_READS), .name = "pfmerge", .type
 
 /* -- PFCOUNT ----------------------------------------------------------------------------------- */
 
-/* For 0 < x < 1, bit by bit: kv/ does not link the mathematics library. It rounds as sqrt() does, since
- * the last bit shows in the largest counts. */
+/* The square root of 0 < x < 1, computed bit by bit because kv/ does not link libm. It rounds
+ * exactly as sqrt() does, since the last bit changes the largest counts of PFCOUNT. */
 static double square_root(double x)
 {
     double scale = 0x1p-53;
@@ -399,7 +399,8 @@ static double square_root(double x)
     for (; x < 0.25; x *= 4)
         scale /= 2;
     uint64_t bits = (uint64_t)(x * 0x1p64);
-    for (int i = 0; i < 54; i++, bits <<= 2) { /* those of a double, and one to round by */
+    /* the 53 bits of a double's mantissa, and one more for rounding */
+    for (int i = 0; i < 54; i++, bits <<= 2) {
         rest = rest << 2 | bits >> 62;
         root <<= 1;
         if (rest > 2 * root) {

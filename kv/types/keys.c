@@ -13,8 +13,8 @@ static bool may_copy(const struct kv *kv, const struct op_context *ctx, const st
 
     if (ctx->op->opcode == KV_OP_COPY)
         work = work_to_walk(sums.count, sums.bytes);
-    if (ctx->op->opcode == KV_OP_COPY &&
-        value.type == KV_TYPE_ZSET) /* its next write may rebuild the index */
+    /* the next write to a sorted set may rebuild its index of names */
+    if (ctx->op->opcode == KV_OP_COPY && value.type == KV_TYPE_ZSET)
         work += work_to_unindex(sums.count);
     return work_take(kv, ctx, work + (uint64_t)item->value_size * WORK_BYTE);
 }

@@ -5,8 +5,10 @@
 #include "kv/types/elements.h"
 #include "kv/types/set.h"
 
-#define OLD_BYTES_MAX (UINT64_C(1) << 45) /* see may_combine() */
-/* A union copies at least so much in one round, if its sources have that much. */
+/* more bytes than any machine has: a larger union certainly aborted release 0.2.0 */
+#define OLD_BYTES_MAX (UINT64_C(1) << 45)
+/* A large union is built in rounds, to bound its memory. Each round copies at least this many bytes
+ * of members, if so many are left. */
 #define ROUND_BYTES (UINT64_C(32) << 20)
 
 /* A set or a sorted set that an op combines with others. */
@@ -151,8 +153,9 @@ static bool may_combine(const struct kv *kv, const struct op_context *ctx,
         kv, ctx, work_to_build(all.count, all.bytes) + work_to_look(all.count, all.bytes, others));
 }
 
-/* A set that is named again adds nothing to a union without scores. An entry below level 5 may name
- * one so often that to visit all its members would take many minutes. */
+/* Whether source `i` of a union without scores is the same set as the previous source, and so
+ * can be skipped. A log entry below feature level 5 may name one set so often that visiting it each
+ * time would take many minutes. */
 static bool is_repeated(const struct sources *sources, uint32_t i, enum kv_type type)
 {
     return type == KV_TYPE_SET && sources->how == SETS_UNION && i > 0 &&
@@ -169,8 +172,9 @@ static void visit_earlier(void *context, const struct element *member)
     set_builder_add((struct set_builder *)context, member);
 }
 
-/* Builds `result` from the members of `earlier`, and those of the next sets before `end`: of all, or of enough
- * to outweigh the copy of `earlier`. */
+/* One round of a large union: builds `result` from `earlier`, the result so far, and the next
+ * source sets before `end`. It takes all of those, or enough that copying `earlier` again is the
+ * smaller part of the work. */
 static void build_round(struct sources *sources, uint32_t end, bool takes_all,
                         const struct collection *earlier, struct collection *result)
 {
@@ -191,9 +195,10 @@ static void build_round(struct sources *sources, uint32_t end, bool takes_all,
     set_builder_end(&sources->members, sources->scores, result);
 }
 
-/* Visits the members of the sets from `sources->from` up to `end`. An entry below level 5 may unite sets
- * that share their members so often that no memory would hold a copy of each. So it builds in rounds,
- * which gives the same scores. Later entries have been admitted with the memory for one round of all. */
+/* Builds the result of a set operation from the sets `sources->from` up to `end`. A log entry below
+ * feature level 5 may unite so many overlapping sets that no memory would hold a copy of each. So
+ * the union is built in rounds, which gives the same scores. From level 5 on, an entry is admitted
+ * only if one round of all sets fits into memory. */
 static void build(const struct kv *kv, struct sources *sources, uint32_t end, enum kv_type type,
                   struct collection *result)
 {

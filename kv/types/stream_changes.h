@@ -3,9 +3,9 @@
 
 #include "kv/types/stream_state.h"
 
-/* changes_count_after() says how many changes XREAD returns after this id, and changes_reply_after()
- * replies with them. If the feed has dropped some, the count is CHANGES_MISSING, and
- * changes_reply_missing() sends the error. */
+/* changes_count_after() says how many changes XREAD returns after this id, and
+ * changes_reply_after() replies with them. If the feed has dropped some, the count is
+ * CHANGES_MISSING, and changes_reply_missing() sends the error. */
 #define CHANGES_MISSING UINT32_MAX
 uint32_t changes_count_after(const struct kv *kv, const struct op_context *ctx,
                              const struct kv_argument *after);

@@ -84,8 +84,8 @@ static struct range take_run(struct runs *runs)
 }
 
 /* Deletes a consumer, and removes its entries from the group's PEL. Returns how many those were. */
-static uint64_t drop_consumer(struct kv *kv, struct stream *stream,
-                              const struct group *group, const struct kv_argument *name)
+static uint64_t drop_consumer(struct kv *kv, struct stream *stream, const struct group *group,
+                              const struct kv_argument *name)
 {
     struct consumer consumer;
 
@@ -103,8 +103,9 @@ static uint64_t drop_consumer(struct kv *kv, struct stream *stream,
     return count;
 }
 
-/* The work of what DESTROY and DELCONSUMER remove one by one: the consumers of the group, or the runs of
- * the consumer's pending entries. Between two runs there is an entry of another consumer. */
+/* The work (kv/op/work.h) of XGROUP DESTROY, which removes the group's consumers one by one, or of
+ * DELCONSUMER, which removes the consumer's PEL entries run by run. A run ends at an entry of
+ * another consumer. */
 static uint64_t work_to_drop(int64_t action, const struct stream *stream, const struct group *group,
                              const struct kv_argument *name)
 {

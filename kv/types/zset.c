@@ -288,7 +288,8 @@ OP_DEFINE(ZRANGE, LEVEL(4), ACL(OP_READS), .name = "zrange", .types = OP_TYPE_ZS
           .cost = zrange_cost, .work = { .once = 12288 },
           .quick_reply_bound = cost_quick_reply_of_all);
 
-/* Whether the entry has the work left to remove so many members by rank. If not, replies with an error. */
+/* Whether the log entry's work budget (kv/op/work.h) allows removing this range of members from the
+ * sorted set. If not, replies with an error. */
 static bool may_cut(const struct kv *kv, const struct op_context *ctx, const struct collection *set,
                     uint64_t count)
 {

@@ -104,7 +104,7 @@ static void refuse(struct clients *clients, int fd, const char *why)
         find_refusal(clients, os_recv(clients->os, fd, clients->shared, CLIENT_SHARED_SIZE), true);
     if (part.iov_len == 0)
         part = (struct iovec){ printed.head, printed.head_size };
-    (void)os_sendv(clients->os, fd, &part, 1); /* the answer is optional, so it may fail */
+    (void)os_sendv(clients->os, fd, &part, 1); /* the reply is optional, so it may fail */
     (void)os_recv(clients->os, fd, clients->shared, CLIENT_SHARED_SIZE);
     (void)os_close(clients->os, fd);
     clients->stats.refused++;

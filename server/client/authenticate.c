@@ -1,12 +1,12 @@
 /* Checks the passwords that clients send.
  *
  * The reply to a wrong password is delayed, each time twice as long, up to 0.8 s. Meanwhile the
- * connection is not read. Connections of the same address are answered one after the other, at
+ * connection is not read. Connections of the same address get their replies one after the other, at
  * least 0.1 s apart. If the reply would come later than after WAITS_NS, the password is refused
  * without a check.
  *
- * A right password is answered at once, unless wrong ones from the same address wait for their
- * answers: then it waits like another wrong one, so that silence tells nothing. This promises:
+ * A right password gets its reply at once, unless wrong ones from the same address wait for their
+ * replies: then it waits like another wrong one, so that silence tells nothing. This promises:
  *
  *     to who guesses        one guess in 0.8 s on a connection, and ten in a second from an
  *                           address, however many connections it opens
@@ -15,14 +15,14 @@
  *     to other addresses    no delay
  *
  * After a right password, all passwords from its address are checked, and right ones are
- * answered at once. So a misconfigured application cannot lock out others on the same machine. */
+ * accepted at once. So a misconfigured application cannot lock out others on the same machine. */
 #include <errno.h>
 #include <stdio.h>
 #include <string.h>
 
 #include "server/client/connection.h"
 
-#define WAIT_NS 100000000u     /* delay of the first answer, and between two of an address */
+#define WAIT_NS 100000000u     /* delay of the first reply, and between two of an address */
 #define WAIT_DOUBLED_MAX 3     /* how often the delay doubles */
 #define WAITS_NS 3200000000u   /* largest delay; `raftkv` waits longer */
 #define MINUTE_NS 60000000000u /* an address is logged once in this time, and forgotten after it */
@@ -76,7 +76,7 @@ static void note_guess(struct clients *clients, struct password_source *source, 
 
 /* -- Replies that come late -------------------------------------------------------------------- */
 
-/* The time at which a wrong password that arrives now is answered. */
+/* The time at which a wrong password that arrives now gets its reply. */
 static uint64_t find_turn(const struct password_source *source, uint64_t now_ns)
 {
     uint64_t own_ns = now_ns + ((uint64_t)WAIT_NS << source->guesses);
@@ -216,7 +216,7 @@ void client_begin_login(struct client *client)
 struct login {
     const struct acl *acl;
     uint32_t proof;
-    uint64_t reply_ns; /* when to answer; 0: at once */
+    uint64_t reply_ns; /* when to reply; 0: at once */
 };
 
 /* Checks a password. One from PasswordFile is accepted whatever the users are, so that operators

@@ -1,7 +1,7 @@
 /* Client connections: their limits, their work in a turn, and their time-outs. accept.c accepts
  * connections, input.c reads requests, reply.c sends replies, and close.c ends connections.
  *
- * A client that behaves badly must not slow down the others. So there is an answer to each case:
+ * A client that behaves badly must not slow down the others. So there is a rule for each case:
  *
  *     floods of connections    a budget of accepts a turn; an error reply beyond the limit, except
  *                              for operators. The limit leaves descriptors for peers and files

@@ -2,14 +2,14 @@
  * limits for each connection. The node decides what to do with a request, through struct
  * clients_owner.
  *
- * Order. The owner gets the requests of one connection in their order. It answers those that it
+ * Order. The owner gets the requests of one connection in their order. It replies to those that it
  * keeps (CLIENT_PENDING) in the same order, with client_complete(). A request that the owner can
- * answer at once must not overtake them: while client_outstanding() is not 0, the owner returns
- * CLIENT_LATER and gets the request again. This layer does the same for errors that it answers
+ * reply to at once must not overtake them: while client_outstanding() is not 0, the owner returns
+ * CLIENT_LATER and gets the request again. This layer does the same for errors that it replies with
  * itself. CLIENT_ALONE is for a request whose reply may come out of order: it starts when nothing
- * is pending, and the connection is not read until it is answered.
+ * is pending, and the connection is not read until it has its reply.
  *
- * Limits. While a connection has too many unanswered requests or too many unsent bytes of replies,
+ * Limits. While a connection has too many pending requests or too many unsent bytes of replies,
  * it is not read and its buffered input is not parsed, so the client is slowed down (backpressure).
  * Pub/Sub messages cannot be slowed down, so a subscriber is closed beyond `output_bytes`. All
  * buffers together stay within `memory_bytes`. An idle connection holds no buffer.
@@ -191,7 +191,7 @@ struct acl;
 bool clients_have_acl(const struct clients *clients, uint64_t mark, const struct acl **acl);
 
 /* Checks whether a client of the admin port may read facts about this node: it may if its user can
- * run INFO, or operator commands. Wrong passwords are counted, logged and answered late, together
+ * run INFO, or operator commands. Wrong passwords are counted, logged and refused late, together
  * with those that the same address sends to the client port. */
 struct clients_visitor {
     const char *from;      /* "10.0.0.1:40001", and a name for the log */
@@ -212,10 +212,10 @@ enum clients_admission clients_admit(struct clients *clients, struct clients_vis
 /* Offers requests that are CLIENT_HELD or CLIENT_QUEUED again in the next clients_turn(). */
 void clients_offer_held(struct clients *clients);
 
-/* Shutdown: accepts no more connections. Requests that have arrived by now are answered, and then
- * the connections end. */
+/* Shutdown: accepts no more connections. Requests that have arrived by now get their replies, and
+ * then the connections end. */
 void clients_stop(struct clients *clients);
-/* Whether no connection has an unread or unanswered request, or an unsent reply. */
+/* Whether no connection has an unread or pending request, or an unsent reply. */
 bool clients_drained(const struct clients *clients);
 /* Whether, in addition, clients have received what was sent, so that the end of this process cannot
  * lose it. */
@@ -240,10 +240,10 @@ uint32_t client_outstanding(const struct client *client);
 /* From within on_request(): if the request is held, it is not offered again before this time. Only for a
  * large request is that later than now. */
 uint64_t client_held_until_ns(const struct client *client);
-/* Answers the current request, from within on_request(). */
+/* Replies to the current request, from within on_request(). */
 void client_reply(struct client *client, const struct request *request, const struct reply *reply);
-/* Answers the oldest pending request. `noreply`: the request wants no reply. If the connection is
- * closed, the client is freed with its last pending request. */
+/* Replies to the oldest pending request. `noreply`: the request wants no reply. If the connection
+ * is closed, the client is freed with its last pending request. */
 void client_complete(struct client *client, bool noreply, const struct reply *reply);
 /* Call it before refusing all pending requests of the connection: its client may repeat them. */
 void client_expect_refusals(struct client *client);
@@ -297,9 +297,9 @@ void client_set_holder(struct client *client, uint8_t holder);
 struct client *clients_open(struct clients *clients, const struct clients_channel *channel);
 /* Adds bytes of requests. Returns false if out of memory. */
 bool client_feed(struct client *client, const void *bytes, size_t size);
-/* No more bytes will come: the channel ends when everything is answered. */
+/* No more bytes will come: the channel ends when all requests have their replies. */
 void client_hang_up(struct client *client);
-/* Takes no more requests: the channel ends when those that were taken are answered. */
+/* Takes no more requests: the channel ends when those that were taken have their replies. */
 void client_refuse_more(struct client *client);
 /* Like client_refuse_more(), and tells the sender at once that a long script is the reason
  * (FORWARD_CODEC_BUSY). Not from within on_request(). */

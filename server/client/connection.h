@@ -11,7 +11,7 @@
  *                 or on `handshaking`: its TLS handshake can go on; the newest first
  *     unfinished  waits for the rest of a request or TLS handshake; ordered by deadline
  *     stalled     its client does not read replies; ordered by the last progress. Or on `delayed`:
- *                 its client has sent a wrong password; ordered by the time of the answer
+ *                 its client has sent a wrong password; ordered by the time of the reply
  *     lingering   everything is sent, and the client has yet to close; ordered by deadline
  *     operators   was accepted beyond the limit of connections
  *
@@ -76,7 +76,7 @@ struct client {
     bool is_at_end;       /* the end has been read */
     bool is_cut_off;      /* ignore further input, as if the end had been read */
     bool has_operated;    /* while on `operators`: has sent a request that is not about keys */
-    bool is_ending;       /* takes no more requests; closed when everything is answered and sent */
+    bool is_ending;       /* takes no more requests; closed when all replies are sent */
     bool is_closing;      /* clients_flush() closes it */
     bool is_send_blocked; /* until the socket is writable again */
     bool is_delayed;      /* neither read nor written until `stalled_ns` */
@@ -92,7 +92,7 @@ struct password_source {
     char host[PASSWORD_HOST_MAX]; /* "": none */
     uint32_t guesses;             /* wrong passwords in a row, up to WAIT_DOUBLED_MAX */
     bool knows_one;               /* a client at this address has sent a right password */
-    uint64_t quiet_ns;            /* when the last wrong password is answered */
+    uint64_t quiet_ns;            /* when the last wrong password gets its reply */
     uint64_t last_ns, noted_ns;
 };
 #define PASSWORD_SOURCES_MAX 64
@@ -137,7 +137,7 @@ struct clients {
     bool memory_was_released; /* since `starved` was last tried */
     bool has_completed;       /* a request was completed since `held` was last tried */
     bool is_full;             /* the owner takes no more in this turn */
-    bool has_read_much;       /* the current request was a large read, answered at once */
+    bool has_read_much;       /* the current request was a large read, served at once */
     uint64_t held_until_ns;   /* when `held` is tried in any case */
     uint64_t queued_until_ns; /* likewise */
     uint32_t operator_count, frozen_count;
@@ -243,8 +243,7 @@ void client_release_reserved(struct client *client, uint64_t bytes);
 /* Closes the connection at the end of the turn, without sending anything more. `counter`: a counter
  * in the statistics, or NULL. */
 void client_close_later(struct client *client, const char *why, uint64_t *counter);
-/* Takes no more requests from the connection, and closes it when everything is answered and
- * sent. */
+/* Takes no more requests from the connection, and closes it when all replies are sent. */
 void client_end(struct client *client);
 /* Whether the connection can be closed at the end of the turn. */
 bool client_is_finished(const struct client *client);
@@ -314,8 +313,8 @@ struct input_budget {
 enum step input_offer(struct client *client, const struct request *request);
 /* Like input_offer(), but without any check: for this layer's own requests. */
 enum step input_ask(struct client *client, const struct request *request);
-/* Whether this layer may answer the request itself now. If false, requests are pending that it must
- * not overtake, and it is offered again later. */
+/* Whether this layer may reply to the request itself now. If false, requests are pending that it
+ * must not overtake, and it is offered again later. */
 bool input_may_reply(struct client *client);
 
 /* Receives and parses within `budget`, and subtracts what it has used. Returns what the connection

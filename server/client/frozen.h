@@ -1,5 +1,5 @@
 /* The collection that a connection has frozen with RAFTKV.FREEZE (kv/overlay/frozen.h). Its later reads of that
- * key are answered from it, until it freezes another one, is reset or ends. */
+ * key are served from it, until it freezes another one, is reset or ends. */
 #pragma once
 
 #include <stdbool.h>

@@ -56,7 +56,7 @@ static uint64_t reply_cost(const struct client *client, struct request *request)
 
 /* Whether there is memory for the reply to a read. The replies of pending reads must fit the
  * limit of the connection, the memory for all connections, and the limit of a turn, since all
- * reads of a round are answered in one turn. A single read is always admitted, even if its value
+ * reads of a round are served in one turn. A single read is always admitted, even if its value
  * exceeds this node's limits. */
 static enum step admit_read(const struct client *client, const struct request *request,
                             uint64_t cost)
@@ -88,7 +88,7 @@ static void count_pending(struct client *client, const struct request *request, 
     retries_on_pending(client, request);
 }
 
-/* Answers `auth`, and all requests that come before it. */
+/* Replies to `auth`, and all requests that come before it. */
 static enum step ask_for_password(struct client *client, const struct request *request)
 {
     static const struct reply replies[] = {
@@ -263,7 +263,7 @@ bool input_may_reply(struct client *client)
     return !client->waits_for_all;
 }
 
-/* Answers a request that cannot be parsed. */
+/* Replies to a request that cannot be parsed. */
 static enum step reply_to_malformed(struct client *client, const struct text_parsed *parsed)
 {
     client->clients->stats.malformed++;
@@ -402,7 +402,7 @@ static enum step swallow_some(struct client *client, const uint8_t *bytes, size_
     if (client->swallow == TEXT_SWALLOW_HTTP)
         client_note_once(client, "client connection ended", foreign_http);
     if (client->swallow >= TEXT_SWALLOW_HTTP) {
-        client_end(client); /* the request is already answered */
+        client_end(client); /* the request already has its reply */
         return STEP_ENDS;
     }
     if (client->swallow == 0)
@@ -603,9 +603,9 @@ static enum step receive_in_place(struct client *client, struct input_budget *bu
 
 /* -- The run ----------------------------------------------------------------------------------- */
 
-/* Answers a request that will never be complete: the client learns what was missing. If the rest of
- * the request was to be skipped, it is already answered. In a forward channel, the other node sends the
- * request to the next leader. */
+/* Replies to a request that will never be complete: the client learns what was missing. If the rest
+ * of the request was to be skipped, it already has its reply. In a forward channel, the other node
+ * sends the request to the next leader. */
 static void reply_to_unfinished(struct client *client)
 {
     uint32_t limit_ms = client->clients->limits.request_timeout_ms;

@@ -20,7 +20,7 @@ enum request_type {
     REQUEST_STATUS,
     REQUEST_VERSION,
     REQUEST_SNAPSHOT, /* saves this node's store to its disk */
-    /* Operator commands: they have no key, and are always answered. */
+    /* Operator commands: they have no key, and always get a reply. */
     REQUEST_MEMBERS,
     REQUEST_MEMBER_ADD,     /* id, host, ports */
     REQUEST_MEMBER_PROMOTE, /* id */

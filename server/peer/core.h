@@ -1,9 +1,9 @@
 /* The inside of the peers module, shared by peer.c (links that are up), messages.c (their
- * messages), meet.c (strangers, and the handshake), reach.c (dialling), roster.c (members and
- * guests) and others. All other code uses peer.h.
+ * messages), meet.c (unauthenticated links, and the handshake), reach.c (dialling), roster.c
+ * (members and guests) and others. All other code uses peer.h.
  *
- *     listener -- accept --> stranger -- hello --> up        we are dialled (meet.c)
- *     dial --> calls --> greeting -- hello --> up            we dial (reach.c, meet.c)
+ *     listener -- accept --> unauthenticated -- hello --> up   we are dialled (meet.c)
+ *     dial --> calls --> greeting -- hello --> up              we dial (reach.c, meet.c)
  *
  * A peer has one link at most, and is dialled only while it has none. The owner's callbacks are
  * called from peers_turn() only. So errors in peers_send() or peers_flush() are kept in
@@ -189,8 +189,9 @@ struct peers {
     struct link *unauthenticated[PEERS_UNAUTHENTICATED_MAX];
     int unauthenticated_end; /* like slot_end */
 
-    struct note notes[FRAME_REASON_END]; /* for strangers, by reason; 0: no valid hello */
-    struct note guest_note;              /* for all guests, since their slots are reused */
+    /* for unauthenticated links, by reason; 0: no valid hello */
+    struct note notes[FRAME_REASON_END];
+    struct note guest_note; /* for all guests, since their slots are reused */
     struct note accept_note;
     struct peers_stats stats;
 
@@ -287,14 +288,14 @@ bool peers_take_frames(struct peers *peers, struct link *link);
 
 /* Accepts new connections, up to the limit of a turn. */
 void meet_accept(struct peers *peers);
-/* Reads from strangers, and drops those that have been silent for too long. */
+/* Reads from unauthenticated links, and drops those that have been silent for too long. */
 void meet_unauthenticated(struct peers *peers);
 /* The peer's link will be closed: tells the peer why, if the owner would refuse its hello by now. */
 void meet_dismiss(struct peers *peers, const struct peer *peer);
 /* Does what peers_recheck_links() and peers_reconnect() have asked for. No caller may be using a
  * link. */
 void meet_recheck(struct peers *peers);
-/* Drops a stranger without a refusal or a report. */
+/* Drops an unauthenticated link without a refusal or a report. */
 void meet_drop(struct peers *peers, struct link *link);
 /* Reports and drops a connection that failed in the handshake, whichever side has dialled. */
 bool meet_refuse(struct peers *peers, struct link *link, const char *why);

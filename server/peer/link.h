@@ -1,6 +1,6 @@
-/* A link: one connection to another node, or to a stranger that has not sent a hello yet. It moves
- * bytes between a socket and two buffers, and remembers the events from the reactor. peer.c and
- * meet.c interpret the bytes and decide when to close a link.
+/* A link: one connection to another node, or an unauthenticated one that has not sent a hello yet.
+ * It moves bytes between a socket and two buffers, and remembers the events from the reactor.
+ * peer.c and meet.c interpret the bytes and decide when to close a link.
  *
  * The reactor's dispatch only sets flags. All work happens in peers_turn() and peers_flush(), where
  * the time is known and no caller is using a link. One exception: large borrowed data is sent at
@@ -42,7 +42,7 @@ struct link {
     struct tls *tls; /* NULL: the connection is not encrypted */
     enum link_state state;
     bool is_ours;      /* dialled by us */
-    struct peer *peer; /* the node at the other end; NULL for a stranger */
+    struct peer *peer; /* the node at the other end; NULL for an unauthenticated link */
     char name[LINK_NAME_MAX];
 
     /* Events from the reactor that have not been handled yet. */
@@ -61,8 +61,9 @@ struct link {
     uint64_t timed_echo,
         timed_ns;     /* the echo that peers_time() waits for (0: none), and when it was sent */
     uint64_t trip_ns; /* the last measured round trip; 0: none */
-    uint64_t pending_echo; /* a stranger's hello waits for this echo (meet.c); 0: none */
-    bool has_rival;        /* the echo was answered: another process has the same id */
+    /* an unauthenticated link's hello waits for this echo (meet.c); 0: none */
+    uint64_t pending_echo;
+    bool has_rival; /* the echo was answered: another process has the same id */
 
     struct piecewise pieces_in, pieces_out; /* pieces.c */
     struct shared *pieces;                  /* the pieces received so far, or NULL */

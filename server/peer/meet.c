@@ -1,9 +1,9 @@
-/* Strangers on the peer port, and both sides of the handshake.
+/* Unauthenticated links on the peer port, and both sides of the handshake.
  *
- * The port is open to everyone, so a stranger gets little: one of PEERS_UNAUTHENTICATED_MAX slots, for
- * PEERS_HANDSHAKE_MS, and memory for one hello; longer messages are not read. A connection that
- * does not begin with a frame (a web browser, a scanner) is dropped at its first byte. A node in
- * the wrong place gets a refusal with the reason.
+ * The port is open to everyone, so an unauthenticated link gets little: one of
+ * PEERS_UNAUTHENTICATED_MAX slots, for PEERS_HANDSHAKE_MS, and memory for one hello; longer
+ * messages are not read. A connection that does not begin with a frame (a web browser, a scanner)
+ * is dropped at its first byte. A node in the wrong place gets a refusal with the reason.
  *
  * Two nodes that dial each other at once. One connection must stay, and both nodes must agree on
  * which; otherwise each would close the other's for ever. The rule uses what both know: the
@@ -41,7 +41,7 @@
 
 #define RENEW_HEARTBEATS 10u /* between two links that are made anew */
 
-/* -- Strangers --------------------------------------------------------------------------------- */
+/* -- Unauthenticated links --------------------------------------------------------------------- */
 
 static struct link **find_slot(struct peers *peers)
 {
@@ -294,8 +294,8 @@ static bool is_rival(struct peers *peers, const struct frame *frame)
     return is_alive(peers, peer) && !is_better;
 }
 
-/* Whether a stranger may still be a rival although its hello does not show it. Then its hello waits
- * for the result of an echo. */
+/* Whether an unauthenticated link may still be a rival although its hello does not show it. Then
+ * its hello waits for the result of an echo. */
 static bool may_be_rival(struct peers *peers, struct link *link, struct peer *peer,
                          uint64_t incarnation)
 {
@@ -448,7 +448,8 @@ void meet_recheck(struct peers *peers)
         recheck_link(peers, &peers->peers[i]);
 }
 
-/* The node at the other end of a stranger's or the seed's link is known: it is `peer`. */
+/* The node at the other end of an unauthenticated link, or of the seed's, is known: it is
+ * `peer`. */
 static void name_link(struct link *link, struct peer *peer)
 {
     char address[LINK_NAME_MAX];
@@ -459,7 +460,7 @@ static void name_link(struct link *link, struct peer *peer)
     peer->link = link;
 }
 
-/* The stranger is this peer. Its previous link, if any, is closed. */
+/* The unauthenticated link comes from this peer. Its previous link, if any, is closed. */
 static void adopt(struct peers *peers, struct link *link, struct peer *peer,
                   const struct frame_hello *hello)
 {

@@ -2,8 +2,8 @@
  * meet.c set them up, roster.c decides with which nodes, and messages.c has what they carry.
  *
  * A turn costs one read for each link that the reactor has reported, one write for each link with
- * output, and a loop over some twenty peers and a few strangers, whose deadlines are computed and
- * not stored. An idle link sends one 32-byte frame every PEERS_ALIVE_HEARTBEATS. */
+ * output, and a loop over some twenty peers and a few unauthenticated links, whose deadlines are
+ * computed and not stored. An idle link sends one 32-byte frame every PEERS_ALIVE_HEARTBEATS. */
 #include "server/peer/peer.h"
 
 #include <assert.h>
@@ -321,9 +321,9 @@ bool peers_are_cut_off(const struct peers *peers)
     return peers->now_ns < peers->cut_until_ns;
 }
 
-/* Input is read before strangers are handled, so that a link which has just ended does not count as
- * a rival of its successor. It is also read before the timers are checked, so that a node which was
- * suspended does not take the silence for a failure of its peers. */
+/* Input is read before unauthenticated links are handled, so that a link which has just ended does
+ * not count as a rival of its successor. It is also read before the timers are checked, so that a
+ * node which was suspended does not take the silence for a failure of its peers. */
 void peers_turn(struct peers *peers, uint64_t now_ns)
 {
     peers->now_ns = now_ns;

@@ -10,7 +10,7 @@
 #include "server/client/redis/commands/pubsub.h"
 #include "server/client/redis/state.h"
 
-/* Ends the process if out of memory, as everywhere: the request must be answered. */
+/* Ends the process if out of memory, as everywhere: the request must get a reply. */
 static void *grow(void *memory, size_t size)
 {
     memory = realloc(memory, size);
@@ -40,7 +40,7 @@ static uint32_t cut(struct client *client, const uint8_t *bytes, const struct re
     return resp_arguments(memory->line, parsed, memory->arguments, steps);
 }
 
-/* Answers an error after which the start of the next request is unknown, and ends the
+/* Replies with an error after which the start of the next request is unknown, and ends the
  * connection. */
 static enum step end_with_error(struct client *client, const char *text)
 {

@@ -77,7 +77,7 @@ typedef enum step session_handler(struct client *client, const struct command_in
 struct command {
     const char *name;  /* lower case */
     const char *words; /* syntax.h */
-    /* Answers without the store: the whole command if there is no opcode, otherwise some of its
+    /* Handles, without the store, the whole command if there is no opcode, otherwise some of its
      * subcommands. */
     session_handler *handler;
     const struct subcommand *subcommands; /* session.h; NULL: none */

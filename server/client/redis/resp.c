@@ -5,7 +5,7 @@
 #include <string.h>
 
 /* "$0\r\n\r\n": the minimum size of each missing argument. Parsing is still tried after every new
- * byte where an error could show, since the first wrong byte must be answered. */
+ * byte where an error could show, since the first wrong byte must get a reply. */
 #define ARGUMENT_SIZE_MIN 6
 #define LENGTH_DIGITS_MAX 10
 

@@ -14,12 +14,12 @@
  *     and the connection is closed. If a later write is pending already, the word is NOTDONE instead,
  *     which no library knows.
  *   - A node that has had no leader for long closes all connections, so that clients look elsewhere.
- *     It answers greetings (PING; AUTH and HELLO, if they need a leader) with LOADING, so that clients
- *     and balancers take it for a node that is down. New connections stay until they are refused
- *     something: otherwise clients that have no other node would connect without end.
+ *     It replies to greetings (PING; AUTH and HELLO, if they need a leader) with LOADING, so that
+ *     clients and balancers take it for a node that is down. New connections stay until they are
+ *     refused something: otherwise clients that have no other node would connect without end.
  *   - A connection is closed between two pipelines, since a write with a reply may be repeated
  *     otherwise. The protocol does not show where one ends. It is taken to have ended when all that
- *     has arrived is answered, RETRIES_LOOK_NS or more after the last write was. Nor is it closed
+ *     has arrived has its reply, RETRIES_LOOK_NS or more after the last write's. Nor is it closed
  *     between WATCH or MULTI and EXEC: a library that connects again would run the rest unguarded.
  *   - A blocking pop that is refused for lack of a leader, or whose outcome is unknown, gets no error:
  *     the connection is closed, as when a Redis dies. To repeat it does no harm, since an element that

@@ -1,6 +1,6 @@
 /* The session of a connection that speaks RESP: its settings, its transaction, and the keys that it
  * watches. input.c passes requests to this layer, which turns them into requests for the node.
- * Requests about the connection, or about the server without its store, are answered here
+ * Requests about the connection, or about the server without its store, are handled here
  * (commands/).
  *
  * WATCH asks the node for the versions of keys, and EXEC sends them with the commands. So the
@@ -73,7 +73,7 @@ struct session {
     struct receipts receipts;
 
     const struct command_input *input;  /* the command that is handled now; NULL: none */
-    const struct member_lines *members; /* while it is answered (sentinel.c) */
+    const struct member_lines *members; /* while the command is handled (sentinel.c) */
 
     bool is_silent; /* CLIENT REPLY OFF */
     int skips; /* CLIENT REPLY SKIP: how many requests get no reply, the current one included */
@@ -113,13 +113,13 @@ void session_reply_error(struct client *client, const char *text); /* "ERR …" 
 /* -- connection.c ------------------------------------------------------------------------ */
 
 /* These handle commands that need no request to the node, or make it themselves. Nothing else is
- * pending. When they return, the command is answered or its request is passed to the node. */
+ * pending. When they return, the command gets its reply or its request is passed to the node. */
 session_handler session_ping, session_echo, session_hello, session_auth, session_select;
 session_handler session_quit, session_reset, session_time, session_function, session_cluster;
 session_handler session_multi, session_exec, session_discard, session_watch, session_unwatch;
 session_handler session_wait;
 /* These ask the node for the lines of status or members. session_put_status() or
- * session_put_members() then answers the command, before this returns. */
+ * session_put_members() then replies to the command, before this returns. */
 session_handler session_ask_status, session_ask_members, session_ask_sentinel;
 /* For commands that always have the same reply and change nothing: makes an op that returns it
  * (struct command, `make`). */
@@ -148,10 +148,10 @@ const char *session_check_subcommand(const struct command *command,
                                      struct command_scratch *scratch);
 /* Checks and runs a subcommand. */
 session_handler session_run_subcommand;
-/* Refuses an unknown subcommand, or answers HELP with the command's summary. */
+/* Refuses an unknown subcommand, or replies to HELP with the command's summary. */
 session_handler session_refuse_subcommand;
 
-/* Whether this layer answers the command with this subcommand, and not the store. */
+/* Whether this layer handles the command with this subcommand, and not the store. */
 bool session_handles(const struct command *command, const struct command_input *input);
 
 /* -- command.c: COMMAND --------------------------------------------------------------- */
@@ -162,7 +162,7 @@ extern const struct subcommand session_command[];
 /* -- acl.c: ACL ------------------------------------------------------------------------ */
 
 extern const struct subcommand session_acl[];
-/* Runs a command that this layer answers, once the node knows enough of the users for it
+/* Runs a command that this layer handles, once the node knows enough of the users for it
  * (client_await_users()). */
 enum step session_run_handler(struct client *client, const struct command *command,
                               const struct command_input *input);
@@ -181,7 +181,7 @@ extern const struct subcommand session_latency[];
 /* A node's id in the form of a Redis run id. */
 #define SESSION_RUN_ID_SIZE 41
 void session_print_run_id(uint64_t id, char run_id[static SESSION_RUN_ID_SIZE]);
-/* Answers the command that asked for the node's status. */
+/* Replies to the command that asked for the node's status. */
 void session_put_status(struct client *client, const char *lines);
 
 /* -- refusal_log.c -------------------------------------------------------------------------------- */

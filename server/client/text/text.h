@@ -3,7 +3,7 @@
  *     text_parse(bytes, size, …)          what is at the front of the stream:
  *       TEXT_REQUEST, used = 23           handle `request`, continue 23 bytes further
  *       TEXT_NEED_MORE, need = 1048601    call again with at least 1048601 bytes
- *       TEXT_SWALLOW, used = 19           answer the error, continue 19 bytes further, and
+ *       TEXT_SWALLOW, used = 19           send the error, continue 19 bytes further, and
  *                                         pass the following bytes to text_swallow()
  *
  * The result does not depend on how the stream is divided into pieces.
@@ -31,7 +31,7 @@ enum text_status {
     TEXT_REQUEST,   /* `request` is set, and took `used` bytes */
     TEXT_SKIPPED,   /* skip `used` bytes: a byte-order mark or a telnet command */
     TEXT_QUIT,      /* the client wants to close; took `used` bytes */
-    TEXT_ERROR,     /* answer `error`; continue after `used` bytes */
+    TEXT_ERROR,     /* reply with `error`; continue after `used` bytes */
     TEXT_SWALLOW,   /* as TEXT_ERROR, but `swallow` more bytes belong to the request */
     TEXT_FATAL,     /* as TEXT_ERROR, but the start of the next request is unknown: close */
 };
@@ -44,7 +44,7 @@ struct text_parsed {
     enum reply_error error; /* REPLY_MALFORMED or REPLY_TOO_LARGE */
     const char *text;       /* REPLY_MALFORMED: what was expected; static */
     uint64_t limit;         /* REPLY_TOO_LARGE: the limit */
-    bool silent;            /* valid but too large, with noreply: do not answer */
+    bool silent;            /* valid but too large, with noreply: do not reply */
     bool is_foreign;        /* TEXT_FATAL: another protocol */
     struct request request;
 };

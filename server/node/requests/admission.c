@@ -73,7 +73,7 @@ const char *node_why_no_room(const struct node *node, size_t size)
 {
     size_t batch_size = node->pending.size + node->scripts.commands.size;
 
-    /* first, since the local check allocates the space */
+    /* check the other nodes' disks first, since the check of the local disk allocates the space */
     if (size >= PEER_ROOM_UNIT && node_majority_lacks_room(node, size))
         return "disk: a majority of the nodes has no space for a write of this size: `raftkv "
                "status` says where";
@@ -137,7 +137,8 @@ const char *node_why_full(const struct node *node, const struct kv_record *recor
         return "UncommittedBytes: too many bytes are waiting to be committed";
     if (!node_has_batch_left(node))
         return "1023 batches are waiting to be committed";
-    /* A stall refuses every write. If full disks may be its cause, their error says more. */
+    /* While commits are stalled, every write is refused. If full disks may be the cause, the error
+     * for a full disk is used, since it tells the client more. */
     const bool is_stalled = node->commits.are_stalled;
     const bool only_hangs =
         is_stalled && raft_majority_room(&node->raft, node->disk.room != NODE_NO_ROOM) == RAFT_ROOM;
@@ -373,8 +374,9 @@ void node_ask_for_less(const struct node *node, struct kv_op *op)
         *count = *count == 0 ? ENTRIES_AT_ONCE : *count / 2;
 }
 
-/* Whether the fixed work of a huge transaction may leave too little for the ops whose work depends on
- * the data. In the log, those would fail alone. */
+/* Whether a huge transaction uses so much of its entry's work budget (kv/op/work.h) that some of
+ * its ops may be refused. If it were logged as it is, those ops would fail and the others take
+ * effect. */
 static bool may_run_short(const struct node *node, const struct kv_op *op,
                           const struct kv_cost *cost)
 {

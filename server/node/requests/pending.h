@@ -42,7 +42,7 @@ struct node_batch {
     uint64_t proposed_ns;
     /* bytes that the batch may add to the store, beyond its records' own size */
     uint64_t memory_bytes;
-    /* sums of `work`, `pel_entries` (given) and `page_bytes` (added) of the ops' struct kv_cost */
+    /* the sums of these terms over the costs of the batch's ops (struct kv_cost) */
     uint64_t work, pel_entries, page_bytes;
     struct group_members members;
     struct pending_list requests, after;
@@ -83,7 +83,7 @@ struct node_pending {
     uint32_t value_size_max, element_size_max;
     /* some write since the ring was last empty moves values to other keys (kv_cost.takes) */
     bool takes_values;
-    /* sums over all proposed, unapplied batches */
+    /* the costs of all proposed, unapplied batches, summed */
     uint64_t memory_bytes_before, work_before, pel_entries_before, page_bytes_before;
     /* `moved_weight` of struct kv_in_flight: the weight of the elements that writes in flight may
      * copy or move to other keys. It holds until the batch `moved_weight_batch` is applied. */

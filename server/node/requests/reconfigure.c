@@ -7,7 +7,7 @@
  *                      the node has a new data directory, and votes again when it has caught up
  *     member remove    removes a voter or learner, even one that has never connected
  *
- * Each command makes a log entry, and is answered when that is applied. If a joint change needs
+ * Each command makes a log entry, and gets its reply when that is applied. If a joint change needs
  * further steps, the leader of that time does them by itself. */
 #include <assert.h>
 #include <inttypes.h>

@@ -23,7 +23,7 @@ enum client_verdict node_reply_error(struct client *client, const struct request
                                      const char *text);
 /* The size limit of a reply: half of ClientMemoryBytes, up to 2 GiB; or OutputBytes if that is more, as far as such a reply fits into ClientMemoryBytes. */
 uint64_t node_reply_max(const struct node *node);
-/* The error BUSY, for a write during a long script. node_refuse_as_busy() answers the current
+/* The error BUSY, for a write during a long script. node_refuse_as_busy() replies to the current
  * request. node_tell_busy() passes the error to the listener of a pending request, which the caller
  * then completes. */
 enum client_verdict node_refuse_as_busy(struct node *node, struct client *client,

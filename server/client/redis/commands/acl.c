@@ -1,5 +1,5 @@
 /* ACL: users and their permissions (auth/acl.h). SETUSER and DELUSER are ops for the store; the rest is
- * answered by this node, from what it has applied. */
+ * handled by this node, from what it has applied. */
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -19,9 +19,9 @@ static enum step refuse(struct client *client, const char *error)
 
 /* -- What this node has to know ---------------------------------------------------------------- */
 
-/* What this layer answers, and is neither about the client's own connection nor about where the nodes
- * are. Operators need facts about a node most when there is no leader. The first row that fits
- * counts. */
+/* What this layer handles, and is neither about the client's own connection nor about where the
+ * nodes are. Operators need facts about a node most when there is no leader. The first row that
+ * fits counts. */
 static const struct {
     const char *command, *word; /* NULL: any */
     enum users_need need;
@@ -33,7 +33,7 @@ static const struct {
     { "pubsub", NULL, USERS_NEEDED },   { "raftkv.status", NULL, USERS_WANTED },
 };
 
-/* Whether the answer is about users, or checks the password of one that is in the store alone. */
+/* Whether the reply is about users, or checks the password of one that is in the store alone. */
 static bool is_about_users(const struct command *command, const struct command_input *input)
 {
     if (command->handler == session_auth)

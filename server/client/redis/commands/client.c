@@ -210,7 +210,7 @@ static bool is_victim(const struct victims *victims, const struct client *client
            (victims->own_address == NULL || argument_is(victims->own_address, own_address));
 }
 
-/* Ends connections, after their requests are answered. */
+/* Ends connections, after their requests have their replies. */
 static int64_t end_all(struct client *client, const struct victims *victims)
 {
     const struct list_link *all = &client->clients->all;

@@ -128,7 +128,7 @@ void session_end_multi(struct session *session)
     session_forget_own(session);
 }
 
-/* -- Commands that this layer answers ---------------------------------------------------------- */
+/* -- Commands that this layer handles ---------------------------------------------------------- */
 
 /* The store does not know these commands. In the transaction, each is replaced by a placeholder: a
  * status reply that no other command gives. (A script could return it, but would only confuse its

@@ -253,7 +253,7 @@ static const struct member_lines *members_of(const struct client *client)
     return client->session->members;
 }
 
-/* These answer with an error and return true if there is no such service, or if it has no master. */
+/* These reply with an error and return true if there is no such service, or if it has no master. */
 static bool refuse_name(struct client *client, const struct kv_argument *name)
 {
     if (members_of(client)->count > 0 && is_served(client->clients, name))
@@ -340,7 +340,7 @@ static enum step reply_own_id(struct client *client, const struct command_input 
     return STEP_DONE;
 }
 
-/* There is nothing to reset, since the members are always up to date. The answer is the number of
+/* There is nothing to reset, since the members are always up to date. The reply is the number of
  * matching names. */
 static enum step reset_masters(struct client *client, const struct command_input *input)
 {
@@ -374,7 +374,7 @@ const struct subcommand session_sentinel[] = {
     { .name = NULL },
 };
 
-/* -- Answering with the members ---------------------------------------------------------------- */
+/* -- Replying with the members ----------------------------------------------------------------- */
 
 void session_put_members(struct client *client, const char *lines, uint64_t own_id)
 {

@@ -11,5 +11,5 @@
 
 /* The subcommands of SENTINEL. They run when the node has returned its members. */
 extern const struct subcommand session_sentinel[];
-/* Answers ROLE, WAIT or SENTINEL with the lines of members and this node's id. */
+/* Replies to ROLE, WAIT or SENTINEL with the lines of members and this node's id. */
 void session_put_members(struct client *client, const char *lines, uint64_t own_id);

@@ -167,7 +167,7 @@ struct subscription *subscriptions_find(const struct client *client, enum subscr
 
 /* -- Subscribing ----------------------------------------------------------------------------------- */
 
-/* Ends the process if out of memory, as everywhere: the request must be answered. */
+/* Ends the process if out of memory, as everywhere: the request must get a reply. */
 static void *allocate(struct clients *clients, size_t size)
 {
     void *memory = calloc(1, size);

@@ -197,14 +197,14 @@ static void reply_refused(struct node *node, struct blocked_client *blocked,
                   &(struct reply){ .type = REPLY_ERROR, .error = REPLY_NO_SPACE, .text = why });
 }
 
-/* Whether some leader may have logged a pop for this blocked client. */
+/* Whether this or a former leader may have logged a pop for this blocked client. */
 static bool may_be_served(const struct blocked_client *blocked)
 {
     return blocked->is_registered || blocked->is_in_doubt;
 }
 
-/* Drops an entry that has lost its client. A registered entry stays until the leader has been
- * notified. */
+/* Drops the entry of a blocked client that has its reply or has disconnected. If the client is
+ * registered with the leader, the entry stays until the leader has been notified. */
 static void forget(struct node *node, struct blocked_client *blocked)
 {
     if (!blocked->is_registered) {
@@ -332,7 +332,7 @@ void node_on_unblock(void *context, struct client *client, enum client_unblock w
 
 static void end_due(struct node *node)
 {
-    /* long work extends the time limit (breath.h) */
+    /* time that this node has spent in long work does not count against the limit (breath.h) */
     const uint64_t calm_ns = node->busy_ns + NODE_DOUBT_MS * NODE_NS_PER_MS;
     struct heap_item *first;
 
@@ -394,8 +394,9 @@ void blocked_log_lost_element(struct node *node, const char *why)
                  "why=\"%s\"", why);
 }
 
-/* Registers an entry again, under a new number. The leader drops the old registration, which has the
- * same slot. A pop that still comes for the old number finds no client, and is returned. */
+/* Registers a blocked client with the leader again, under a new number. The leader drops the old
+ * registration, which has the same slot. A pop that is still applied for the old number finds no
+ * client, so its elements are put back. */
 static void renumber(struct node_blocking *blocking, struct blocked_client *blocked)
 {
     blocked->number = ++blocking->last_number << BLOCKED_SLOT_BITS | BLOCKED_SLOT(blocked->number);
@@ -407,8 +408,8 @@ static void renumber(struct node_blocking *blocking, struct blocked_client *bloc
     list_append(&blocking->unsent, &blocked->in_list);
 }
 
-/* A received snapshot may cover the pops of registered clients, so their outcomes become unknown,
- * unless those pops are held. The next turn finds these in the new store. */
+/* A snapshot from the leader may cover the pops of registered clients, so their outcomes become
+ * unknown. Held pops (held_pops.h) are the exception: the next turn finds them in the new store. */
 void node_blocking_on_snapshot(struct node *node)
 {
     struct node_blocking *blocking = &node->blocking;
@@ -468,7 +469,7 @@ static void unregister_all(struct node *node)
     struct list_link *next;
 
     blocking->state = BLOCKING_CLOSED;
-    /* they register again in their original order */
+    /* the clients register with the leader again, in their original order */
     list_move(&blocking->unsent, &blocking->registered);
     list_move(&blocking->registered, &blocking->unsent);
     for (struct list_link *at = blocking->unsent.next; at != &blocking->unsent; at = next) {
@@ -515,8 +516,9 @@ static void sync_with_leader(struct node *node)
         blocking->state = BLOCKING_OPEN;
 }
 
-/* Decides whether the client's pop is to be held. That waits until the client registers, since a node
- * that has just started learns the feature level from the log. */
+/* Decides whether the store is to keep this client's popped elements until they are delivered
+ * (held_pops.h). This is decided when the client registers, not when it blocks, since a node that
+ * has just started learns the feature level from the log. */
 static void choose_holding(const struct node *node, struct blocked_client *blocked)
 {
     struct kv_op op;
@@ -632,7 +634,8 @@ uint64_t node_blocking_deadline_ns(const struct node *node)
         sooner(&deadline_ns, heap_first(&blocking->due)->rank);
     if (has_caught_up(node))
         sooner(&deadline_ns, blocking->back_ns);
-    /* once that time has passed, all clients that it affects were refused */
+    /* a deadline in the past needs no wake-up: the clients that lacked a leader for too long were
+     * refused then */
     if (alone_ns > node->now_ns)
         sooner(&deadline_ns, alone_ns);
     else if (node_alone_doubt_ns(node) > node->now_ns)
@@ -640,8 +643,9 @@ uint64_t node_blocking_deadline_ns(const struct node *node)
     return deadline_ns;
 }
 
-/* Takes back a registration that the leader has returned. A node with a full disk may have all
- * entries and still be skipped, so it waits a heartbeat before it registers the client again. */
+/* Handles a blocked client that the leader has handed back because this node cannot deliver
+ * elements. A node with a full disk may have all entries and still be skipped, so it waits a
+ * heartbeat before it registers the client again. */
 static void take_back(struct node *node, struct blocked_client *blocked, uint64_t needed)
 {
     struct node_blocking *blocking = &node->blocking;

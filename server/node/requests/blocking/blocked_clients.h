@@ -61,7 +61,9 @@ struct reader;
  * also bounds their memory at the leader. */
 #define BLOCKED_KEYS_MAX 1024u
 #define BLOCKING_BYTES_MAX (64u << 20)
-#define BLOCKING_SENT_MAX 1024u /* registrations sent in one turn: a new leader needs all of them */
+/* the most blocked clients that one turn registers with the leader; after a failover, all must
+ * register again */
+#define BLOCKING_SENT_MAX 1024u
 /* The memory charged for a blocked client besides its op, and for each of its keys. */
 #define BLOCKED_BYTES 256u
 #define BLOCKED_KEY_BYTES 192u
@@ -76,25 +78,30 @@ struct reader;
 enum blocked_end {
     BLOCKED_STILL,
     BLOCKED_TIMED_OUT,
-    BLOCKED_UNBLOCKED, /* by CLIENT UNBLOCK ERROR */
+    BLOCKED_UNBLOCKED, /* the client was unblocked by CLIENT UNBLOCK ERROR */
     BLOCKED_STOPPED,
     BLOCKED_LEFT, /* the client has disconnected */
 };
 
-/* A blocked client at its origin, or an op that puts elements back or releases a held pop.
+/* A blocked client, as the node to which it is connected sees it. The struct also carries ops
+ * without a client to the leader: those that put popped elements back or release a held pop.
  * Private to blocking/. */
 struct blocked_client {
     /* when the client times out, or its cancellation has been in doubt for too long */
     struct heap_item due;
-    struct list_link in_list; /* in `unsent`, `registered` or `back`; an XREAD is in no list */
+    /* the link in `unsent`, `registered` or `back` of struct node_blocking; an XREAD is in no
+     * list */
+    struct list_link in_list;
     uint64_t number, began_ns;
-    struct client *client;  /* NULL: the op puts elements back, or the client has disconnected */
-    struct reader *readers; /* XREAD: one for each key. NULL: the leader pops for this client */
+    struct client *client; /* NULL: the op puts elements back, or the client has disconnected */
+    /* for XREAD: one reader for each stream. NULL for other commands, whose pop the leader logs */
+    struct reader *readers;
     enum blocked_end end;
-    bool is_registered; /* the current leader has the whole op */
+    bool is_registered; /* the current leader has received the client's whole op */
     bool is_in_doubt;   /* a former leader may have logged a pop for this client */
-    bool holds;         /* the op, as last registered, holds what it pops (held_pops.h) */
-    bool releases;      /* the op releases a held pop */
+    /* the store will keep the popped elements until their delivery is confirmed (held_pops.h) */
+    bool holds;
+    bool releases; /* this entry has no client: its op ends a held pop (held_pops.h) */
     bool noreply;
     uint32_t keys;
     uint32_t size, sent; /* the size of `op`, and how much of it was sent to the leader */
@@ -102,40 +109,53 @@ struct blocked_client {
 };
 
 enum node_blocking_state {
-    BLOCKING_CLOSED,  /* no leader has registrations of this node, or it may forget them */
-    BLOCKING_SYNCING, /* this node asks for the leader's last index, and applies up to it */
+    /* no leader has this node's blocked clients registered, or the leader may forget them */
+    BLOCKING_CLOSED,
+    /* this node asks for the leader's last log index, and applies the log up to it */
+    BLOCKING_SYNCING,
     BLOCKING_OPEN,
 };
 
 struct node_blocking {
     struct blocked_client **slots;
     uint32_t count, capacity, last_slot;
-    uint32_t releases; /* how many of the entries release held pops */
+    /* how many entries are no clients, but ops that end a held pop (held_pops.h) */
+    uint32_t releases;
     bool has_snapshot; /* a snapshot has replaced the store since the last turn */
     uint64_t last_number;
-    uint64_t origin; /* identifies this process in the log; 0: no client has blocked yet */
-    uint64_t bytes;  /* memory charged against BLOCKING_BYTES_MAX */
+    /* the identity of this process in the log records of its clients' pops; 0: no client has
+     * blocked yet */
+    uint64_t origin;
+    uint64_t bytes; /* memory charged against BLOCKING_BYTES_MAX */
     struct heap due;
     /* `unsent` has the clients with a registration or cancellation still to send; `registered`
      * has those without. */
     struct list_link unsent, registered;
     struct list_link woken; /* XREAD clients whose streams have changed (xread.h) */
-    struct list_link back;  /* clients whose registrations the leader has returned */
-    /* `back` registers again once this index is applied, and not before this time */
+    /* blocked clients that the leader has handed back, because this node could not deliver their
+     * elements */
+    struct list_link back;
+    /* The clients in `back` register with the leader again once `back_index` is applied, and not
+     * before `back_ns`. */
     uint64_t back_index, back_ns;
 
     enum node_blocking_state state;
     uint32_t leader;
     uint64_t term;
-    uint64_t needed;      /* the last log index that the leader has reported; 0: not known yet */
-    uint64_t failover_ns; /* the end of HELD_FAILOVER_MS (held_pops.h) */
+    uint64_t needed; /* the last log index that the leader has reported; 0: not known yet */
+    /* until this time after a failover, a client that disconnects does not confirm its held pops
+     * (held_pops.h) */
+    uint64_t failover_ns;
 
     /* the reply of the pop being applied, if its client has disconnected */
     struct buffer reply;
-    int64_t expires_unix_ms; /* the expiry of that pop's key before the pop; 0: none */
+    /* the expiry that the key had before the pop being applied, to restore if its elements are put
+     * back; 0: none */
+    int64_t expires_unix_ms;
 };
 
-/* the error for a client whose registration the leader has returned */
+/* The error for a blocked client that the leader has handed back, because this node cannot deliver
+ * elements. */
 extern const char node_cannot_deliver[];
 
 void node_blocking_init(struct node_blocking *blocking);
@@ -155,11 +175,14 @@ void node_on_unblock(void *context, struct client *client, enum client_unblock w
  * this leader for a blocked client of any node. */
 bool node_apply_pop(struct node *node, const struct kv_record *record);
 void node_on_block(void *context, uint32_t from, const struct peer_block *message);
-/* Sends a message about a blocked client. `to` may be this node. */
+/* Sends a peer message about a blocked client, such as a registration or its cancellation. `to` may
+ * be this node. */
 void node_send_block(struct node *node, uint32_t to, const struct peer_block *message);
-/* Call it when the link to `peer` is lost. */
+/* Updates this node's blocked clients after the link to `peer`, which may be the leader, is
+ * lost. */
 void node_blocking_lost(struct node *node, uint32_t peer);
-/* Call it when a snapshot replaces the store. */
+/* Updates this node's blocked clients after a snapshot has replaced the store. The snapshot may
+ * cover their pops. */
 void node_blocking_on_snapshot(struct node *node);
 /* Handles timeouts, and sends registrations to the leader. Call it once a turn. */
 void node_blocking_turn(struct node *node);
@@ -174,15 +197,16 @@ void node_fail_blocked(struct node *node);
 
 /* Adds an entry without a client, which will be registered with the leader. The op is copied. */
 struct blocked_client *blocked_add(struct node *node, const struct kv_op *op);
-/* The same for an op that returns elements. Those popped last must return first, so the op goes before
- * all ops that this node has not begun to send to the leader. */
+/* Like blocked_add(), for an op that puts popped elements back. The elements popped last must go
+ * back first, so the op is queued before all ops that this node has not begun to send to the
+ * leader. */
 void blocked_add_first(struct node *node, const struct kv_op *op);
 /* Returns the blocked client of this number, or NULL. */
 struct blocked_client *blocked_find(const struct node_blocking *blocking, uint64_t number);
 /* Completes the client's request with one `element`, or with `reply`. If both are NULL, the client's listener already has the reply. */
 void blocked_reply(struct blocked_client *blocked, const struct kv_reply *element,
                    const struct reply *reply);
-/* Removes and frees the entry. */
+/* Removes a blocked client's entry from this node's table and lists, and frees it. */
 void blocked_drop(struct node *node, struct blocked_client *blocked);
 /* Logs a warning that a popped element could not be put back. */
 void blocked_log_lost_element(struct node *node, const char *why);

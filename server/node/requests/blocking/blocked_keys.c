@@ -12,7 +12,8 @@
 
 static const struct kv_argument no_group = { (const uint8_t *)"", 0 };
 
-/* `within`: the database of a key, or the hash of a group's stream. */
+/* Hashes the name of a blocked key or consumer group. `within` is the key's database, or the hash
+ * of the group's stream. */
 static uint64_t hash_of(const struct node *node, uint64_t within, const struct kv_argument *name)
 {
     const struct siphash_key secret = { load_u64(node->identity.hash_key),

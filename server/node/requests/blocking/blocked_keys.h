@@ -14,7 +14,8 @@
 struct node;
 
 enum blocked_key_kind {
-    BLOCKED_ON_LIST, /* the leader pops from the list (leader_queue.h) */
+    /* BLPOP and the like: the leader pops from the list for the client (leader_queue.h) */
+    BLOCKED_ON_LIST,
     BLOCKED_ON_ZSET,
     BLOCKED_ON_GROUP,  /* XREADGROUP: the leader reads new entries for one consumer group */
     BLOCKED_ON_GROUPS, /* has no clients; lists the BLOCKED_ON_GROUP entries of a stream */
@@ -28,7 +29,8 @@ struct blocked_key {
     uint32_t database;
     enum blocked_key_kind kind;
     union {
-        struct list_link readers;   /* BLOCKED_ON_STREAM: its XREAD clients */
+        /* BLOCKED_ON_STREAM: the clients that are blocked in XREAD on this stream */
+        struct list_link readers;
         struct list_link groups;    /* BLOCKED_ON_GROUPS: the entries of the stream's groups */
         struct list_link in_groups; /* BLOCKED_ON_GROUP: the link in `stream->groups` */
     };
@@ -36,18 +38,21 @@ struct blocked_key {
     struct blocked_key *stream;
     /* The following fields are used only on the leader (leader_queue.h). */
     struct list_link in_changed;
-    struct heap queue; /* the registrations that have no pop in the log, oldest first */
-    /* this batch pops elements that the key already had; the key is not checked again until the
-     * batch is applied */
+    /* the clients that are blocked on this key and have no pop in the log yet, oldest first */
+    struct heap queue;
+    /* the number of the last batch that pops elements which the key already had; the key is not
+     * checked for elements again until that batch is applied */
     uint64_t batch;
-    uint64_t unsure_batch; /* this batch has pops after a write that may push nothing */
+    /* the number of the last batch whose pops may find the key empty, since they follow a write
+     * that may push nothing */
+    uint64_t unsure_batch;
     uint32_t size, group_size;
     uint8_t bytes[]; /* the key's name, then the consumer group's */
 };
 
 /* The table of blocked keys. All zero is an empty table. */
 struct blocked_keys {
-    struct blocked_key **buckets; /* by hash */
+    struct blocked_key **buckets; /* the hash buckets, each a chain of entries */
     uint32_t count, capacity;
     uint32_t streams;      /* how many entries are of kind BLOCKED_ON_STREAM */
     bool have_all_changed; /* the log entry being applied may have changed any key */

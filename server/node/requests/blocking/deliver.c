@@ -9,7 +9,8 @@
 #include "server/node/state.h"
 #include "server/script/stored_reply.h"
 
-/* An op that puts elements back takes no further element once it has this size. */
+/* Popped elements are put back in several ops if need be. Each op takes no further element once it
+ * has this many bytes. */
 #define PUT_BACK_BYTES 32768u
 _Static_assert(PUT_BACK_BYTES / 4 < KV_OP_ARGUMENTS_MAX, "also of empty elements");
 
@@ -109,8 +110,8 @@ static void deliver(struct node *node, const struct kv_record *record, const str
 
     if (blocked != NULL && blocked->client != NULL) {
         if (is_held && !client_can_get(blocked->client, largest))
-            node_on_receipt(node, receipt,
-                            RECEIPT_LOST); /* the client gets an error in its place */
+            /* the reply is too large for the client, which gets an error instead */
+            node_on_receipt(node, receipt, RECEIPT_LOST);
         else if (is_held)
             client_await_receipt(blocked->client, receipt, node->now_ns);
         blocked_reply(blocked, is_error ? first : NULL, NULL);
@@ -131,8 +132,8 @@ static void keep_element(void *context, const struct kv_reply *element)
     stored_reply_put(context, element);
 }
 
-/* Returns the listener for a record that has no client: it keeps the reply of a pop, unless the store
- * holds that pop. Call it before the record is applied. */
+/* Returns the listener for a pop whose client has disconnected. It keeps the reply, so that the
+ * elements can be put back; a held pop needs no such copy. Call it before the record is applied. */
 static struct kv_listener keep_for_put_back(struct node *node, const struct kv_record *record)
 {
     const struct kv_op op = kv_record_op(record);

@@ -31,9 +31,10 @@ void node_held_on_failover(struct node *node)
     node->blocking.failover_ns = node->now_ns + HELD_FAILOVER_MS * NODE_NS_PER_MS;
 }
 
-/* Whether the client can be trusted to work on its elements. Celery first notes a job by a request on
- * another connection. It is quiet while that waits for a leader. If that fails, it drops the job, and
- * closes all connections. */
+/* Whether the way in which a client went on after a pop counts as delivery of the elements. Celery
+ * first records a popped job by a request on another connection, and sends nothing while that
+ * request waits for a leader. If the request fails, Celery drops the job and closes all its
+ * connections. */
 static bool is_delivered(const struct node *node, enum receipt_outcome outcome)
 {
     const bool serves = node->phase == NODE_RUNNING && node->raft.leader != RAFT_NODE_NONE;
@@ -76,7 +77,7 @@ typedef bool held_test(const struct node *node, const struct kv_held *held);
 struct search {
     const struct node *node;
     held_test *test;
-    struct kv_held *found; /* owned */
+    struct kv_held *found; /* the held pops that were found; the caller frees the array */
     size_t count, capacity;
 };
 
@@ -102,8 +103,8 @@ static int newest_first(const void *a, const void *b)
     return (one->version < other->version) - (one->version > other->version);
 }
 
-/* Finds the held pops that pass the test, the newest first: if they return in that order, a list has
- * its old order again. */
+/* Collects the held pops that pass `test`, the newest first. If their elements are put back in that
+ * order, a list regains its old order. */
 static struct search find_held(const struct node *node, held_test *test)
 {
     struct search search = { .node = node, .test = test };

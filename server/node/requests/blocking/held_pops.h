@@ -25,27 +25,37 @@
 struct node;
 
 #define HELD_CONFIRM_MS 100
-/* By the log clock. It is longer than RECEIPT_QUIET_NS, so an origin that lives confirms first. */
+/* The leader puts back the elements of a held pop of this age, by the log clock, if the client's
+ * node is gone or cannot deliver. It is longer than RECEIPT_QUIET_NS, so a healthy node confirms
+ * the delivery first. */
 #define HELD_ORPHAN_MS 5000
-/* For so long after a change of leader, or a break of the link to it, a client that closes its
- * connection confirms nothing: it may have dropped its job since another request has failed. */
+/* For this long after a change of leader, or a break of the link to the leader, a client's
+ * disconnect does not count as delivery of its held pops. The client may have dropped its job
+ * because another of its requests failed. */
 #define HELD_FAILOVER_MS 3000
 
-/* Whether this node's clients get their elements at least once: the setting, and the cluster's feature
- * level allows it. */
+/* Whether blocking pops of this node's clients are delivered at least once: "Pops" is set so, and
+ * the cluster's feature level allows it. */
 bool node_holds_pops(const struct node *node);
-/* How many elements the store holds, for the clients of all nodes. */
+/* How many popped elements the store keeps until their delivery is confirmed, for the clients of
+ * all nodes. */
 uint64_t node_count_held(const struct node *node);
-/* Confirms or returns a held pop of this node: clients_owner.on_receipt. */
+/* Called when it is known whether a client has got the reply of a held pop
+ * (clients_owner.on_receipt). Asks the leader to confirm the delivery, or to put the elements
+ * back. */
 void node_on_receipt(void *context, struct client_receipt receipt, enum receipt_outcome outcome);
-/* Begins HELD_FAILOVER_MS. */
+/* Notes a failover: for the next HELD_FAILOVER_MS, a client's disconnect does not count as delivery
+ * of its held pops. */
 void node_held_on_failover(struct node *node);
-/* Counts elements that the store has returned: kv_observer.on_return. */
+/* Counts the elements of a held pop that the store has put back into their key:
+ * kv_observer.on_return. */
 void node_on_return(void *context, uint32_t elements, bool is_lost);
 
 /* -- For blocking/ ----------------------------------------------------------------------------- */
 
-/* Queues the return of all held pops of this node, after the releases that are queued already. */
+/* Asks the leader to put back the elements of all held pops of this node's clients. Releases that
+ * are already queued go first. */
 void held_return_own(struct node *node);
-/* Logs the return of as many orphans as the turn's batch can take. */
+/* On the leader: puts back the elements of old held pops whose client's node is gone or cannot
+ * deliver. Logs as many as fit into the turn's batch. */
 void held_return_orphans(struct node *node);

@@ -33,7 +33,8 @@ enum blocked_key_kind leader_kind_of(enum kv_opcode opcode)
     if (def->blocks.on == OP_ON_GROUP)
         return BLOCKED_ON_GROUP;
     if (def->wakes.on == OP_ON_GROUP)
-        return BLOCKED_ON_GROUPS; /* a new entry is for all groups of its stream */
+        /* an XADD can wake clients of every consumer group of its stream */
+        return BLOCKED_ON_GROUPS;
     return def->blocks.on == OP_ON_ZSET || def->wakes.on == OP_ON_ZSET ? BLOCKED_ON_ZSET
                                                                        : BLOCKED_ON_LIST;
 }
@@ -178,7 +179,8 @@ static uint32_t count_keys(const struct kv_op *op)
     return kv_op_def(op->opcode)->blocks.on == OP_ON_STREAM ? 0 : kv_op_blocking_keys(op);
 }
 
-/* Takes a reference to the entry of the op's next key, and advances `offset`. */
+/* Reads the next key that a blocking op names, advances `offset`, and returns a reference to that
+ * key's entry in the table of blocked keys. */
 static struct blocked_key *ref_next_key(struct node *node, const struct kv_op *op, size_t *offset)
 {
     const enum blocked_key_kind kind = leader_kind_of(op->opcode);
@@ -226,7 +228,8 @@ static uint64_t rank_of(struct node *node, struct origin *origin, const struct p
     return rank;
 }
 
-/* Appends a registration to those that the next turn handles. */
+/* Queues a newly registered blocked client, or an op that puts elements back, for the leader's next
+ * turn. */
 static void line_up(struct node *node, struct registration *registration)
 {
     struct node_leader_queue *queue = &node->leader_queue;
@@ -271,7 +274,8 @@ static void add(struct node *node, struct origin *origin, const struct peer_bloc
     }
     reserve_slot(origin, BLOCKED_SLOT(message->number));
     struct registration **slot = &origin->registrations[BLOCKED_SLOT(message->number)];
-    if (*slot != NULL) /* the origin has dropped the client that had this slot */
+    /* the client's node has reused this slot, so it has dropped the client that had it */
+    if (*slot != NULL)
         free_registration(node, *slot);
     *slot = registration;
     line_up(node, registration);
@@ -299,8 +303,8 @@ static struct origin *origin_of(struct node *node, uint32_t from)
 
     while (origin->identity != 0 && origin->node != from) {
         origin++;
-        assert(origin <
-               node->leader_queue.origins + ORIGINS_MAX); /* a disconnected node has no entry */
+        /* the array cannot be full, since a disconnected node has no entry */
+        assert(origin < node->leader_queue.origins + ORIGINS_MAX);
     }
     return origin;
 }
@@ -348,7 +352,7 @@ static void receive_op(struct node *node, struct origin *origin, const struct pe
     size_t size = message->size;
     struct kv_op op;
 
-    /* the previous client left before its op was sent whole */
+    /* a new op begins: the previous client disconnected before all parts of its op were sent */
     if (origin->op_number != message->number)
         buffer_take(parts, parts->size);
     origin->op_number = message->number;
@@ -390,7 +394,7 @@ void node_leader_queue_on_message(struct node *node, uint32_t from,
     }
     struct registration *registration = find(origin, message->number);
     if (registration == NULL)
-        return; /* already served: the origin learns that from the log */
+        return; /* the client is already served, and its node learns that from the log */
     registration->is_over = true;
     registration->has_left = message->has_left != 0;
     registration->ticket = node_confirm_leader(node);
@@ -467,8 +471,8 @@ static void watch_pace(const struct node *node, const struct raft_peer *peer,
         pace->is_late |= is_overdue;
 }
 
-/* Whether node `id` can deliver elements to its clients. It counts as silent after the shortest
- * election timeout, which is a few heartbeats. */
+/* Whether node `id` can deliver popped elements to its blocked clients. A node counts as silent if
+ * it has not been heard for the shortest election timeout, which is a few heartbeats. */
 static enum origin_state state_of(const struct node *node, uint32_t id)
 {
     const struct raft *raft = &node->raft;
@@ -558,7 +562,9 @@ void node_leader_queue_dropped(struct node *node)
             line_up(node, registration);
         }
     }
-    node_all_keys_changed(node); /* some keys were to be checked after the dropped pops */
+    /* some keys were to be checked for elements when the discarded pops were applied, so check all
+     * now */
+    node_all_keys_changed(node);
 }
 
 void node_leader_queue_applied(struct node *node, struct registration *registration, bool has_taken)
@@ -568,13 +574,16 @@ void node_leader_queue_applied(struct node *node, struct registration *registrat
     if (has_taken) {
         queue->has_served |=
             registration->origin->node != node->self->id && !registration->confirms;
-        /* The store reports no changed key if the pop has failed, or was an XREADGROUP. */
+        /* Check the client's keys again here, since the store reports no changed key if the pop has
+         * failed, or was an XREADGROUP. */
         recheck_keys(node, registration);
         free_registration(node, registration);
         return;
     }
     if (!registration->has_pop)
-        return; /* an earlier leader logged this pop, and the origin applied it before we did */
+        /* an earlier leader logged this pop, and the client's node applied it before this leader
+         * did */
+        return;
     registration->has_pop = false;
     leader_keep_blocked(node, registration);
     recheck_keys(node, registration);

@@ -47,7 +47,8 @@
 struct node;
 struct registration;
 
-/* One origin for each connected node, and one for this node. */
+/* The most nodes that can have blocked clients registered with this leader: each connected node,
+ * and the leader itself. */
 #define ORIGINS_MAX (PEERS_LINKS_MAX + 1)
 
 /* Whether an origin can deliver elements to its clients; if not, why the leader skips it. */
@@ -63,39 +64,50 @@ enum origin_state {
 struct follower_pace {
     uint32_t node;
     uint64_t index, committed_ns;
-    bool is_late; /* the follower was late with this entry, or with the previous one */
+    /* the follower took too long to receive the timed entry, or the one timed before */
+    bool is_late;
 };
 
 /* A node's process that has registered blocked clients with this leader. */
 struct origin {
     uint32_t node;
-    /* the process, as pops name it in the log; 0: this entry is unused */
+    /* the identity of the node's process in the log records of its pops; 0: this entry is unused */
     uint64_t identity;
     struct registration **registrations; /* indexed by BLOCKED_SLOT() of the client's number */
     uint32_t capacity;
     /* the parts received so far of an op that comes in several messages */
     struct buffer op;
     uint64_t op_number; /* the number of the blocked client to which `op` belongs */
-    /* the highest client number registered so far, and that client's rank */
+    /* the highest client number that this node has registered, and that client's rank in the queues
+     * of blocked clients */
     uint64_t newest, newest_rank;
     enum origin_state state;
-    bool is_asked;  /* the origin waits for the leader's last log index */
-    uint64_t batch; /* that index is reported once this batch is in the log */
+    /* this node has asked for the leader's last log index, and waits for the reply */
+    bool is_asked;
+    /* the leader reports its last log index to this node once the batch of this number is in the
+     * log */
+    uint64_t batch;
 };
 
 struct node_leader_queue {
     struct origin origins[ORIGINS_MAX];
-    struct follower_pace paces[RAFT_PEERS_MAX]; /* in the order of Raft's peers */
-    struct list_link changed;                   /* keys that may have elements */
-    /* new registrations whose keys have not been checked yet */
+    /* how quickly each follower receives committed entries, in the order of Raft's peers */
+    struct follower_pace paces[RAFT_PEERS_MAX];
+    struct list_link changed; /* blocked keys that have changed, and must be checked for elements */
+    /* newly registered blocked clients whose keys have not been checked for elements yet */
     struct list_link fresh;
     /* ops that put elements back or release held pops, in the order in which they must be logged */
     struct list_link returning;
-    uint64_t returning_ns; /* until then, `returning` only joins a batch that has other records */
-    /* when to look for orphans next (held_pops.h); and the last batch that returns some */
+    /* until this time, the ops in `returning` get no log entry of their own: they only join other
+     * writes */
+    uint64_t returning_ns;
+    /* when to look next for held pops whose client's node is gone (held_pops.h); and the last batch
+     * that puts such pops back */
     uint64_t orphans_ns, orphans_batch;
-    struct list_link ended; /* ended registrations whose origins are still to be notified */
-    uint64_t ticket_seen;   /* the newest confirmed read round for which `ended` was checked */
+    /* registrations that have ended, and whose clients' nodes are still to be notified */
+    struct list_link ended;
+    /* the newest confirmed read round for which the notifications in `ended` were checked */
+    uint64_t ticket_seen;
     uint64_t last_rank;
     /* a pop for another node's client was applied: notify that node of the commit */
     bool has_served;
@@ -115,7 +127,7 @@ void node_wake_after(struct node *node, const struct kv_op *op);
 /* Logs the pops that are due, and replies to origins. Call it once a turn, before the batch is
  * proposed. */
 void node_leader_queue_turn(struct node *node);
-/* when the next turn is due; 0: never */
+/* when node_leader_queue_turn() is due; 0: never */
 uint64_t node_leader_queue_deadline_ns(const struct node *node);
 /* Requeues the clients whose pops are in the turn's batch. Call it before that batch is
  * discarded. */
@@ -125,8 +137,8 @@ void node_leader_queue_changed(struct node *node, struct blocked_key *key);
 /* Returns the registration for which this leader has logged the record, or NULL. */
 struct registration *node_leader_queue_find(const struct node *node,
                                             const struct kv_record *record);
-/* Call it when the pop of a registration is applied. `has_taken`: the client has its reply, so
- * the registration ends. */
+/* Call it when the pop that was logged for a blocked client is applied. `has_taken`: the client has
+ * its reply, so its registration ends. */
 void node_leader_queue_applied(struct node *node, struct registration *registration,
                                bool has_taken);
 /* Call it when an applied record has no registration. The record may be the pop of a forgotten

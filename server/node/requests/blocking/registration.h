@@ -4,7 +4,7 @@
 
 #include "server/node/requests/blocking/leader_queue.h"
 
-/* A registration's position in the queue of one of its keys. */
+/* A blocked client's position in the queue of one of the keys on which it is blocked. */
 struct queued_key {
     struct heap_item in_key;
     struct blocked_key *key;
@@ -18,17 +18,22 @@ struct registration {
     /* the keys are first checked once this index is applied, so that the check sees all
      * acknowledged writes */
     uint64_t after;
-    uint64_t batch; /* with `has_pop`: the batch that holds the pop */
-    /* with `is_over`: the read round that must be confirmed before the origin is notified */
+    uint64_t batch; /* if `has_pop`: the number of the batch that has the client's pop */
+    /* if `is_over`: the read round that must confirm this leader before the client's node is
+     * notified */
     uint64_t ticket;
-    bool moves;           /* the op is a BLMOVE */
-    bool confirms;        /* the op confirms a delivery, which can wait (held_pops.h) */
-    bool is_queued;       /* the keys were checked, and the client waits for an element */
-    bool has_pop;         /* a pop was logged for the client, and is not applied yet */
-    bool is_over;         /* the origin has cancelled the registration, and awaits confirmation */
-    bool has_left;        /* the client has disconnected */
-    bool goes_back;       /* the registration is returned to its origin, which cannot deliver */
-    const char *no_space; /* why the client is refused; NULL: it is not refused */
+    bool moves; /* the op is a BLMOVE */
+    /* the op confirms the delivery of a held pop, so logging it is not urgent (held_pops.h) */
+    bool confirms;
+    bool is_queued; /* the keys were checked, and the client waits for an element */
+    bool has_pop;   /* a pop was logged for the client, and is not applied yet */
+    /* the client's node has cancelled the registration, and awaits the leader's confirmation */
+    bool is_over;
+    bool has_left; /* the client has disconnected */
+    /* the leader hands the client back to its node, which cannot deliver elements now */
+    bool goes_back;
+    /* the error with which the client is refused for lack of space; NULL: it is not refused */
+    const char *no_space;
     uint32_t key_count, size;
     uint8_t *op;
     struct queued_key keys[];
@@ -42,18 +47,21 @@ enum blocked_key_kind leader_kind_of(enum kv_opcode opcode);
 /* How many elements the key has in the store; -1: the key has another type, or its consumer
  * group is gone. */
 int64_t leader_count_elements(const struct node *node, const struct blocked_key *key);
-/* Adds the registration to the queues of its keys if it is queued and its origin can deliver;
- * otherwise removes it from them. */
+/* Adds a blocked client to the queues of its keys if it waits for an element and its node can
+ * deliver one; otherwise removes it from them. */
 void leader_requeue(struct registration *registration);
-/* Handles a registration that has found no element: it is queued, unless it was cancelled or
- * must be returned. */
+/* Handles a blocked client whose keys have no element: it is queued, unless it was cancelled or
+ * must be handed back to its node. */
 void leader_keep_blocked(struct node *node, struct registration *registration);
 void leader_give_back(struct node *node, struct registration *registration);
 bool leader_has_elements(const struct node *node, const struct registration *registration);
-/* Whether the process `identity` is registered as an origin, and can deliver elements. */
+/* Whether the node whose process has this identity is known to the leader, and can deliver popped
+ * elements to its clients. */
 bool leader_can_deliver(const struct node *node, uint64_t identity);
-/* Adds a record to the turn's batch. Returns false if it cannot: then `no_space` says what is full,
- * which may last for any time; NULL: try again in a later turn. */
+/* Adds a record to the turn's batch. Returns false if it cannot. `no_space` then names what is
+ * full, which may stay full for any time; or it is NULL, and the caller should try again in a later
+ * turn. */
 bool leader_log_record(struct node *node, const struct kv_record *record, const char **no_space);
-/* Logs as many of the pops that are due as the turn's batch can take. */
+/* Logs pops for the blocked clients whose keys have elements, as many as fit into the turn's
+ * batch. */
 void leader_wake_turn(struct node *node);

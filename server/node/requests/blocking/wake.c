@@ -26,7 +26,8 @@ bool leader_log_record(struct node *node, const struct kv_record *record, const 
         *no_space = error == REPLY_NO_SPACE ? full : NULL;
         return false;
     }
-    /* A release has no client, so it must not make a batch wait for company. */
+    /* No client waits for the release of a held pop, so a release must not make group commit wait
+     * for further writes. */
     if (!kv_op_has_flag(record->op, OP_RELEASES) || node->pending.commands == 0)
         node_group_add_pop(node);
     node_add_own(node, record, &cost);
@@ -106,7 +107,7 @@ static bool may_wake_after(const struct node *node, const struct blocked_key *ke
     return key->queue.count > 0 && key->unsure_batch < node->pending.batch_first;
 }
 
-/* The most elements that the client's pop takes. */
+/* The most elements that a blocked client's pop can take. */
 static int64_t most_of(const struct registration *registration)
 {
     struct kv_op op;
@@ -307,8 +308,8 @@ static void put_back(struct node *node)
             wake(node, CONTAINER_OF(returning->next, struct registration, in_list), NULL, true);
 }
 
-/* Looks for orphans once in an election timeout. A new leader lets the first one pass, so that the
- * origins can register. */
+/* Once per election timeout, looks for held pops whose client's node is gone. A new leader waits
+ * one timeout first, so that the other nodes can register with it. */
 static void watch_orphans(struct node *node, bool may_log)
 {
     struct node_leader_queue *queue = &node->leader_queue;
@@ -341,5 +342,7 @@ void leader_wake_turn(struct node *node)
     while (has_room && (next = next_fresh(node)) != NULL)
         has_room = first_check(node, next);
     if (has_room && node->pending.commands > 0)
-        put_back(node); /* confirmations share the flush of other writes */
+        /* confirmations of held pops join a batch that has other writes, so they cost no flush of
+         * their own */
+        put_back(node);
 }

@@ -10,7 +10,8 @@
 
 /* One of the streams on which an XREAD client is blocked. */
 struct reader {
-    struct list_link in_list; /* in `readers` of the key, or in the node's `woken` */
+    /* the link in the stream's list of readers, or in the node's list of woken readers */
+    struct list_link in_list;
     struct blocked_key *key;
     struct blocked_client *blocked;
     uint8_t after[ID_SIZE];
@@ -21,7 +22,7 @@ struct reader {
 /* A listener that passes an XREAD's reply on to the client, unless the read has found no
  * entries. */
 struct filter {
-    struct kv_listener to; /* no listener if the client has turned replies off */
+    struct kv_listener to; /* where the reply goes; empty if the client has turned replies off */
     struct buffer ids;     /* for each stream, the id after which the client reads next */
     uint64_t reply_bytes;  /* the size of the reply so far */
     bool is_again, has_begun, is_nothing;

@@ -21,7 +21,7 @@ struct blocked_client;
 #define READERS_WOKEN_MAX 256u
 #define READERS_BYTES_MAX (1u << 20)
 
-/* Makes the ordinary read with which an XREAD BLOCK begins. */
+/* Makes the non-blocking XREAD that is tried before a client of XREAD BLOCK is blocked. */
 struct request node_first_xread(const struct node *node, const struct request *request);
 /* Serves the read that node_first_xread() has made. Returns false if the read found nothing: the
  * client is now blocked, and its request must not be completed. */

@@ -85,8 +85,8 @@ static void keep_own_reply(struct node *node, struct forward_queue *queue)
     end_reply(queue, before);
 }
 
-/* Decides the request `seen`, which has no record in the log although a later request of its
- * channel has one. */
+/* Decides the outcome of the oldest undecided request (number `seen`), which has no record in the
+ * log although a later request of its channel has one. */
 static void pass_over(struct node *node, struct forward_queue *queue)
 {
     struct node_forwarded *next = forward_queue_at(queue, queue->seen);
@@ -94,7 +94,8 @@ static void pass_over(struct node *node, struct forward_queue *queue)
 
     if (!next->is_write && queue == &node->deposed.queues[DEPOSED_SCRIPTS])
         keep_own_reply(node, queue);
-    /* after a snapshot, a read could see later writes of its connection */
+    /* the store has jumped to a snapshot, so a read served now could see later writes of its own
+     * connection */
     else if (queue->seen < queue->in_snapshot)
         next->outcome = next->is_write ? FORWARDED_IN_SNAPSHOT : FORWARDED_REFUSED;
     else if (!may_read || !read_now(node, queue))
@@ -221,7 +222,7 @@ bool node_apply_forwarded(struct node *node, struct raft_pos pos, uint32_t posit
 
 /* -- When the channel is closed ---------------------------------------------------------------- */
 
-/* The errors for outcomes that have no kept reply. */
+/* The error replies for forwarded requests whose real reply is not available, by outcome. */
 static const struct reply replies[] = {
     [FORWARDED_OPEN] = { .type = REPLY_ERROR,
                          .error = REPLY_TIMEOUT,
@@ -304,8 +305,8 @@ bool forward_queue_is_decided(const struct node *node, const struct forward_queu
            (queue->until != 0 && node->applied_index >= queue->until);
 }
 
-/* Reads at the end of the requests in doubt can be sent again at once. A read before a write
- * cannot, since it might then see that write. */
+/* Takes the reads after the last write out of the requests in doubt, so that they are sent again at
+ * once. A read before a write stays in doubt, since if sent again it might see that write. */
 static void trust_reads(struct forward_queue *queue)
 {
     while (forward_queue_is_in_doubt(queue) &&

@@ -57,8 +57,8 @@ bool node_apply_forwarded(struct node *node, struct raft_pos pos, uint32_t posit
                           const struct kv_record *record);
 /* Whether the queue has requests that the leader of a closed channel may have taken. */
 bool forward_queue_is_in_doubt(const struct forward_queue *queue);
-/* Whether it is certain that the queue's requests which the log has not shown will never take
- * effect. */
+/* Whether the outcome of all requests in doubt is certain: those that have not appeared in the log
+ * by now never will. */
 bool forward_queue_is_decided(const struct node *node, const struct forward_queue *queue);
 /* Replies to the requests in doubt whose outcome is known, or frees them to be sent again. Call
  * it when the queue's channel has closed, and then once a turn. */

@@ -15,65 +15,81 @@
 
 /* What the log has shown about a forwarded request. */
 enum node_outcome {
-    FORWARDED_OPEN,        /* the outcome is not known yet */
-    FORWARDED_REPLIED,     /* the local store has produced the reply, which is in `kept` */
-    FORWARDED_REFUSED,     /* the request never takes effect */
-    FORWARDED_REPLY_LOST,  /* the request has taken effect, but its reply is lost */
-    FORWARDED_IN_SNAPSHOT, /* a snapshot may cover the request's entry */
+    FORWARDED_OPEN,       /* the outcome is not known yet */
+    FORWARDED_REPLIED,    /* the local store has produced the reply, which is in `kept` */
+    FORWARDED_REFUSED,    /* the request never takes effect */
+    FORWARDED_REPLY_LOST, /* the request has taken effect, but its reply is lost */
+    /* the outcome is unknown: the request's entry may be within a snapshot that this node has
+     * installed */
+    FORWARDED_IN_SNAPSHOT,
 };
 
 /* A forwarded request that has no reply yet. */
 struct node_forwarded {
     struct client *client; /* NULL: a ReadIndex request of this node */
     uint64_t asked_ns;
-    uint32_t size; /* the size of the encoded request; 0: it was not kept (step_down.h) */
+    /* the size of the encoded request; 0: its bytes were not kept, so it cannot be sent again
+     * (step_down.h) */
+    uint32_t size;
     uint32_t kept; /* the size of the request's reply in the queue's `kept` */
     /* term and index of the request's entry, if this node proposed it as the leader; otherwise
      * zero */
     struct raft_pos pos;
-    uint32_t position; /* the position of the request's record in that entry, from 0 */
-    uint8_t kind;      /* for latency metrics: node_kind_of() */
+    uint32_t position; /* the index, from 0, of the request's record within the log entry `pos` */
+    uint8_t kind;      /* the kind of command, for latency metrics: node_kind_of() */
     uint8_t outcome;
-    uint8_t losses; /* for a script: how many busy leaders were lost while it was pending */
-    bool is_write;  /* true for scripts too, since they may write */
+    /* for a script: how many leaders were lost while they may have been running it */
+    uint8_t losses;
+    bool is_write; /* the request may write; true for every script */
     bool noreply;
 };
 
 struct forward_queue {
-    /* The queue's open forward channel, or its last one. */
+    /* The following fields describe the queue's forward channel to the leader: the open one, or
+     * else the last one. */
     bool is_open;
     uint64_t number;
-    uint32_t leader;         /* the node at the other end of the channel */
-    uint64_t term;           /* the term in which the channel was opened */
-    uint64_t identity;       /* names the channel's requests in the log */
+    uint32_t leader; /* the node at the other end of the channel */
+    uint64_t term;   /* the term in which the channel was opened */
+    /* the channel's identity, which the leader puts into the log records of its requests */
+    uint64_t identity;
     uint64_t asked, replied; /* bytes sent and received in the channel */
-    uint64_t base;           /* the value of `first` when the channel was opened */
+    uint64_t base;           /* the number of the first request that was sent in this channel */
     uint64_t left_ns;        /* since when `leader` is no longer the leader; 0: it still is */
     uint64_t next_ns;        /* no new channel to the same leader opens before this time */
-    /* A long script refuses writes, and the leader takes only the requests below `busy_from`. The
-     * channel ends after their replies, and nothing more is sent in it (receiver.h). */
+    /* The leader has replied BUSY because of a long script, and takes only the requests below
+     * `busy_from`. The channel ends after their replies, and nothing more is sent in it
+     * (receiver.h). */
     bool is_busy;
     uint64_t busy_from;
 
-    /* a ring by request number; requests below `first` have their replies */
+    /* The pending requests: a ring, indexed by request number. Those below `first` have their
+     * replies, and are gone. */
     struct node_forwarded *items;
     uint64_t first, last;
     uint32_t capacity;
     struct buffer requests; /* the encoded requests, from `first` on */
     size_t sent;            /* how many bytes of `requests` were sent */
     struct buffer replies;
-    size_t partial_bytes; /* bytes of `replies` that are whole elements of an incomplete reply */
+    /* how many bytes of `replies` are complete elements of a reply whose rest has not arrived */
+    size_t partial_bytes;
 
-    /* For requests in doubt (in_doubt.h). The bounds are request numbers. */
-    uint64_t seen;     /* the log has shown the outcome of the requests below this */
-    size_t seen_bytes; /* the bytes of those requests in `requests` */
-    /* the leader of a closed channel may have taken the requests below this */
+    /* The following fields are for requests whose outcome is in doubt because their channel has
+     * closed (in_doubt.h). The bounds are request numbers. */
+    uint64_t seen;     /* the log has shown the outcome of the requests with lower numbers */
+    size_t seen_bytes; /* how many bytes of `requests` belong to the requests below `seen` */
+    /* requests with lower numbers are in doubt: the leader may have taken them before the channel
+     * closed */
     uint64_t in_doubt;
-    uint64_t in_snapshot; /* a snapshot may cover the entries of the requests below this */
+    /* requests with lower numbers may have taken effect within a snapshot that this node has
+     * installed */
+    uint64_t in_snapshot;
     struct buffer kept;
-    size_t kept_before;             /* the size of `kept` before the reply that is being added */
-    uint64_t in_doubt_ns, doubt_ms; /* when the doubt began, and how long it may last */
-    bool is_asked;                  /* the leader was asked to report `until` */
+    size_t kept_before; /* the size of `kept` before the reply that is being added */
+    /* when the requests became in doubt, and how long they may wait for their outcome */
+    uint64_t in_doubt_ns, doubt_ms;
+    /* this node has asked the leader for its last log index, which becomes `until` */
+    bool is_asked;
     /* no request of the closed channel is logged after this index; 0: not known */
     uint64_t until;
 };

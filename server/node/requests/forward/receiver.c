@@ -12,7 +12,8 @@ bool node_takes_channels(const struct node *node, uint32_t peer)
 size_t node_channel_room(const struct node *node, uint32_t peer)
 {
     if (peer == node->self->id)
-        return PEER_CHANNEL_BYTES_MAX; /* even after stepping down, for the last replies */
+        /* a former leader may still send the last replies of its channels */
+        return PEER_CHANNEL_BYTES_MAX;
     return node_takes_channels(node, peer) ? peers_channel_room(node->peers, peer) : 0;
 }
 
@@ -285,8 +286,8 @@ void node_retry_channels(struct node *node)
         if (channel->client == NULL)
             continue;
         end_if_stuck(node, channel);
-        /* A retry while the link is full would needlessly wake a read that waits for these
-         * replies to leave, in every turn. */
+        /* Do not retry while the link is full: in every turn, that would needlessly wake a read
+         * that waits for these replies to be sent. */
         if (channel->is_cut || node_channel_room(node, channel->from) > 0)
             client_retry(channel->client);
     }
@@ -309,8 +310,9 @@ void node_channels_lost(struct node *node, uint32_t peer)
         struct node_channel *channel = &node->channels[i];
         if (!is_used(channel) || channel->from != peer)
             continue;
-        channel->is_asked =
-            false; /* the sender asks again; its next process must not get this reply */
+        /* the forwarding node will ask again; if it has restarted, its new process must not get the
+         * old reply */
+        channel->is_asked = false;
         node->channel_count -= !is_used(channel);
         if (channel->client == NULL)
             continue;

@@ -28,23 +28,29 @@
 struct node;
 struct client;
 
-/* Three open channels from each node, and as many that are closing. */
+/* The most forward channels at a leader: three open ones from each node, and as many that are
+ * closing. */
 #define NODE_CHANNELS_MAX (6 * (RAFT_PEERS_MAX + 1))
 
 struct node_channel {
     struct node *node;
-    /* the connection that stands for the channel; NULL: the channel has ended */
+    /* the socketless client through which the channel's requests are executed; NULL: the channel
+     * has ended */
     struct client *client;
     uint32_t from;
-    /* the sender's number for the channel, and peers_channel_identity() of it */
+    /* the forwarding node's number for the channel, and the identity that its requests get in the
+     * log */
     uint64_t number, identity;
     uint64_t term;              /* the term in which the channel was opened */
     uint64_t received, replied; /* bytes of requests received, and of replies sent */
     /* the number of the turn's batch (pending.h) when the channel ended */
     uint64_t batch;
-    bool is_cut;   /* the link is lost, so replies are dropped */
-    bool is_stuck; /* its next request waits for a long script, and holds up those after it */
-    bool is_asked; /* the sender waits for the leader's last log index */
+    bool is_cut; /* the link is lost, so replies are dropped */
+    /* the channel's next request waits for a long script to end, and holds up the requests after
+     * it */
+    bool is_stuck;
+    /* the forwarding node has asked for the leader's last log index, and waits for the reply */
+    bool is_asked;
 };
 
 /* Whether requests can be forwarded to `peer` now. `peer` may be this node. */
@@ -56,7 +62,8 @@ void node_send_channel(struct node *node, uint32_t peer, const struct peer_chann
 uint32_t node_channel_from(const struct client *client);
 /* Whether the sender of this forward channel runs the previous release. */
 bool node_channel_is_old(const struct node *node, const struct client *client);
-/* Notes that the channel's current request has to wait although a long script refuses writes. */
+/* Notes that the channel's current request must wait for a long script to end, instead of getting
+ * BUSY. It holds up the channel's later requests. */
 void node_channel_is_stuck(const struct client *client);
 /* If `client` is a forward channel, gives the record the identity of its current request
  * (in_doubt.h). */
@@ -73,5 +80,5 @@ void node_report_last_entries(struct node *node);
 /* Ends all channels, because this node is no longer the leader. Requests that were already taken
  * still get their replies. */
 void node_end_channels(struct node *node);
-/* Call it when the link to `peer` is lost. */
+/* Ends the forward channels from `peer`, because the link to it is lost. */
 void node_channels_lost(struct node *node, uint32_t peer);

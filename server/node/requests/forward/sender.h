@@ -59,11 +59,12 @@ void node_forward_read_index(struct node *node);
 /* Sends as many requests as the link takes, and refuses those that have waited too long for a
  * leader. Call it once a turn. */
 void node_forward_turn(struct node *node);
-/* when the next turn is due; 0: never */
+/* when node_forward_turn() is due; 0: never */
 uint64_t node_forward_deadline_ns(const struct node *node);
 /* Handles a frame of replies from node `from`. */
 void node_forward_replies(struct node *node, uint32_t from, const struct peer_channel *channel);
-/* Call it when the link to `peer` is lost. */
+/* Closes this node's forward channels to `peer`, because the link to it is lost. Requests that were
+ * sent are then in doubt. */
 void node_forward_lost(struct node *node, uint32_t peer);
 /* Fails all forwarded requests, because this node is stopping. */
 void node_forward_stop(struct node *node);

@@ -69,7 +69,8 @@ static bool is_kept(const struct node *node, const struct pending_request *pendi
             pending->after >= node->pending.batch_first || records->bytes != NULL);
 }
 
-/* Appends the encoded request to the collected bytes. */
+/* Appends a pending request's encoded bytes to those collected at the step-down, so that it can be
+ * sent to the next leader. */
 static void copy(struct node *node, struct collected *collected, const struct pending_list *list,
                  const struct pending_request *pending, struct request *request)
 {

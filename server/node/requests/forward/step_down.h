@@ -31,7 +31,9 @@ enum { DEPOSED_SCRIPTS, DEPOSED_REQUESTS, DEPOSED_TEXT, DEPOSED_COUNT };
 #define DEPOSED_BYTES_MAX (4u << 20)
 
 struct node_deposed {
-    struct forward_queue queues[DEPOSED_COUNT]; /* these queues never open a channel */
+    /* the requests that were pending when this node stepped down; these queues never open a
+     * channel */
+    struct forward_queue queues[DEPOSED_COUNT];
 };
 
 /* Moves the pending requests to the step-down queues. Call it when this node stops being the
@@ -39,7 +41,9 @@ struct node_deposed {
 void node_depose(struct node *node);
 /* Replies to the requests whose outcome is known, or forwards them. Call it once a turn. */
 void node_deposed_turn(struct node *node);
-uint64_t node_deposed_deadline_ns(const struct node *node); /* when a doubt ends; 0: none is open */
+/* when requests that are in doubt since the step-down fail with an unknown outcome; 0: there are
+ * none */
+uint64_t node_deposed_deadline_ns(const struct node *node);
 /* Ends the doubt about all requests in the step-down queues, because this node is stopping. */
 void node_deposed_stop(struct node *node);
 void node_deposed_release(struct node *node);

@@ -159,8 +159,9 @@ void node_serve_rounds(struct node *node)
     }
 }
 
-/* Moves a released read behind its connection's last write, and a script behind the last entry that
- * it has seen, if that batch comes after the index `needed`. */
+/* Delays confirmed reads that must see a batch later than the log index `needed`, by moving them to
+ * that batch. A read must see its connection's last write. A read-only script's reply must wait for
+ * the last unapplied entry that the script has seen. */
 static void move_after_writes(struct node *node, struct pending_list *list, uint64_t needed)
 {
     struct node_pending *state = &node->pending;

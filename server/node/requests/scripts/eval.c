@@ -20,7 +20,7 @@
 #define TURN_REPLY_BYTES (1u << 20)
 /* A script run that takes longer than this is restarted as a long script. */
 #define FIRST_TRY_NS 10000000u
-#define FEW_ARGUMENTS 32 /* so many need no allocation */
+#define FEW_ARGUMENTS 32 /* a script with up to this many arguments needs no allocation for them */
 
 /* -- Script runs------------------------------------------------------------------------------- */
 
@@ -146,8 +146,8 @@ static bool may_use_tail(const struct node *node)
     return !node->scripts.needs_applied_log && node_tail_is_short(node);
 }
 
-/* When scripts stop waiting for entries in flight. They join the turn's batch, so they wait no
- * longer than it does. */
+/* The time at which scripts stop waiting for the entries in flight to be applied. Their writes join
+ * the turn's batch, so they wait no longer than group commit holds that batch. */
 static uint64_t gathered_ns(const struct node *node)
 {
     uint64_t since_ns = node->scripts.some_are_held ? node->scripts.held_ns : node->now_ns;
@@ -241,8 +241,8 @@ void node_begin_script_run(struct node *node, const struct client *client,
     };
 }
 
-/* Begins the overlay for the first script of a turn, unless scripts must wait. An entry may have been
- * proposed since the turn began. */
+/* Begins the overlay on which the scripts of this turn run, unless they must wait. This is decided
+ * at the first script, since an entry may have been proposed after the turn began. */
 static void begin_first(struct node *node, uint64_t clock_ms)
 {
     struct node_scripts *scripts = &node->scripts;
@@ -349,7 +349,7 @@ const char node_script_cannot_expire[] =
     "a key has expired, but the disks have no room to log that";
 
 const char node_script_needs_applied_log[] =
-    "ERR the script runs again"; /* never sent to a client */
+    "ERR the script runs again"; /* an internal marker, which is never sent to a client */
 
 bool node_make_script_record(struct node *node, const struct client *client,
                              const struct buffer *reply, struct kv_record *record)
@@ -416,8 +416,9 @@ void node_keep_script_reply(struct node *node, const struct pending_request *pen
         add_record(node, record);
 }
 
-/* Holds a script at its connection until it can run. The script is refused if commits are
- * stalled, or if a full disk keeps the feature level down, since either may last for any time. */
+/* Leaves a script waiting at its connection until it can run. The script is refused instead if
+ * commits are stalled, or if a full disk keeps the cluster from raising its feature level, since
+ * either may last for any time. */
 static enum client_verdict hold(struct node *node, struct client *client,
                                 const struct request *request)
 {

@@ -38,8 +38,8 @@ struct node;
  * sent such a reply, the client learns only that its script has taken effect. */
 #define SCRIPT_LOGGED_BYTES_MAX (64u << 10)
 
-/* The limit on the writes of a script run that shares its log entry. The entry's earlier content
- * has the same limit. */
+/* The most bytes that a script run may write if it shares its log entry with other runs. The writes
+ * that are already in the entry have the same limit. */
 #define SCRIPT_SHARED_BYTES_MAX (KV_VALUE_SIZE_MAX / 2)
 
 /* A script run: one EVAL, or one EXEC with scripts and plain ops. */
@@ -51,29 +51,32 @@ struct node_script_run {
     struct kv_record identity; /* the identity of a forwarded request: node_identify() */
     struct buffer writes;      /* the run's writes, encoded as the arguments of one MULTI op */
     uint32_t count, argument_count;
-    uint64_t fixed_work; /* of those ops: kv_op_fixed_work() */
+    uint64_t fixed_work; /* the sum of kv_op_fixed_work() over the ops in `writes` */
     struct kv_cost cost; /* the sum of the estimated costs of the writes */
-    uint64_t unheld;     /* the bytes of `cost` that the overlay's own size does not show */
+    /* the bytes of `cost` that the store will need, but that the overlay's memory does not show */
+    uint64_t unheld;
     struct script_budget budget;
     uint32_t database; /* the database that the current script has selected */
-    bool reads_only;   /* a write ends the run with an error */
+    bool reads_only;   /* the script must not write: a write ends the run with an error */
     /* Whether all writes of the run may use the reserve of a full store: a script has
      * `allow-oom`, or began by freeing space, as a worker does that pops a job. Redis lets such
      * scripts go on without a bound. */
     bool uses_reserve;
-    bool runs_script; /* false: the current op is a plain command of the transaction */
+    /* true: the current op is a script; false: it is a plain command of the transaction */
+    bool runs_script;
 };
 
-/* The state of scripts in a turn. */
+/* Whether scripts can run in the current turn of the event loop. */
 enum node_script_turn {
-    SCRIPTS_WAIT,    /* scripts wait for entries to be applied */
+    SCRIPTS_WAIT,    /* scripts must wait until proposed log entries are applied */
     SCRIPTS_MAY_RUN, /* no script has run in this turn yet */
     SCRIPTS_RUN,     /* some scripts have run, on an overlay of the store */
-    SCRIPTS_DONE,    /* some have run, and further scripts must wait for a later turn */
+    SCRIPTS_DONE,    /* some scripts have run, and further ones must wait for a later turn */
 };
 
 struct node_scripts {
-    struct scripts *interpreter; /* runs all but long scripts; this and `overlay` may be NULL */
+    /* the Lua interpreter for all but long scripts; it and `overlay` may be NULL */
+    struct scripts *interpreter;
     struct kv_overlay *overlay;
     /* `scratch` builds the current op. `whole` builds a request whose inner ops are built in
      * `scratch`. */
@@ -81,13 +84,16 @@ struct node_scripts {
     struct node_script_run run;
 
     enum node_script_turn turn;
-    bool some_are_held;          /* scripts are held until a turn in which they can run */
-    bool some_are_held_again;    /* a script was held during this turn */
-    uint64_t held_ns;            /* since when some are held */
-    bool was_cut_short;          /* the last turn has ended with SCRIPTS_DONE */
-    bool needs_applied_log;      /* no script runs on top of a tail until the log is applied */
-    bool is_on_tail;             /* the overlay has entries that are not applied yet */
-    struct buffer tail;          /* their records */
+    /* some scripts wait at their connections for a turn in which they can run */
+    bool some_are_held;
+    bool some_are_held_again; /* a script was held during this turn */
+    uint64_t held_ns;         /* since when scripts have been waiting at their connections */
+    bool was_cut_short;     /* the previous turn could not run all of its scripts (SCRIPTS_DONE) */
+    bool needs_applied_log; /* no script may run until all proposed entries are applied (tail.h) */
+    /* the overlay includes log entries that the store has not applied yet (tail.h) */
+    bool is_on_tail;
+    /* a copy of the records of those unapplied entries, which the overlay borrows */
+    struct buffer tail;
     uint64_t last_index;         /* the end of the log when the overlay was begun */
     uint64_t clock_ms, began_ns; /* the overlay's log clock, and when the overlay was begun */
 
@@ -97,7 +103,8 @@ struct node_scripts {
     struct pending_list requests;
     size_t reply_bytes;
     uint32_t notes;
-    int64_t command_count; /* counts redis.call(), to vary `random` of struct command_input */
+    /* counts the calls of redis.call(), so that each command gets another random number */
+    int64_t command_count;
 };
 
 /* Decides whether scripts may run in this turn. Call it once a turn, before clients are read. */
@@ -131,7 +138,8 @@ void node_run_script(struct node *node, const struct kv_op *op, struct buffer *r
 bool node_make_script_record(struct node *node, const struct client *client,
                              const struct buffer *reply, struct kv_record *record);
 extern const char node_script_cannot_expire[];
-/* The limit that ends a run on top of unapplied writes, so that it runs again once the log is applied. */
+/* The reason for aborting a script that runs on top of unapplied log entries and might get a wrong
+ * result there. The script runs again once the log is applied (tail.h). */
 extern const char node_script_needs_applied_log[];
 /* Adds the run's record to the turn's batch, and keeps the reply until the state that the run
  * has seen is certain. */
@@ -141,7 +149,8 @@ void node_keep_script_reply(struct node *node, const struct pending_request *pen
 
 /* -- redis_call.c ---------------------------------------------------------------------------- */
 
-/* the caller sets `context` to the node, and `seed` */
+/* The callbacks through which Lua scripts reach the node. The caller sets `context` to the node,
+ * and `seed`. */
 extern const struct script_host node_script_host;
 /* The number of bytes by which a script's reply may still grow. */
 uint64_t node_reply_room(const struct node *node, const struct buffer *reply);

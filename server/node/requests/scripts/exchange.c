@@ -14,8 +14,8 @@ static bool find(struct node *node, const uint8_t *hash, struct known_script *fo
                         found);
 }
 
-/* Fills in the piece that the message names by `hash` and `offset`. Returns false if this node has
- * no such piece. */
+/* A script's source travels between nodes in pieces. Fills the message with the piece that it names
+ * by `hash` and `offset`. Returns false if this node's cache has no such piece. */
 static bool put_piece(struct node *node, struct peer_script *message)
 {
     struct known_script found;
@@ -30,21 +30,23 @@ static bool put_piece(struct node *node, struct peer_script *message)
     return true;
 }
 
-/* Adds a piece to the earlier ones in `source`, and caches the source when it is whole. Returns
- * whether more pieces are needed. The cache computes the hash itself, so wrong bytes never run in
- * the place of another script. */
+/* Appends a received piece of a script to `source`, and caches the script when it is complete.
+ * Returns whether more pieces are needed. The cache computes the SHA-1 itself, so wrong bytes never
+ * run in the place of another script. */
 static bool take_piece(struct node *node, struct buffer *source, const struct peer_script *message)
 {
     if (message->offset == 0)
         buffer_take(source, source->size);
     if (message->offset == source->size && message->total <= SCRIPT_SOURCE_MAX) {
-        buffer_must_reserve(source, message->size + 1); /* an empty source needs an address too */
+        /* one byte more, so that the buffer of an empty script is not NULL */
+        buffer_must_reserve(source, message->size + 1);
         buffer_add(source, message->bytes, message->size);
         if (message->size > 0 && source->size < message->total)
             return true;
         node_make_interpreter(node);
+        /* if caching fails, the script stays unknown on this node */
         (void)scripts_learn(node->scripts.interpreter, buffer_front(source), source->size,
-                            message->is_loaded); /* if it fails, the hash stays unknown */
+                            message->is_loaded);
         clients_offer_held(node->clients);
     }
     buffer_release(source);
@@ -91,7 +93,8 @@ static void next_source(struct exchange_peer *peer)
     buffer_release(&peer->found);
 }
 
-/* Asks a node for the next piece of a source that is still missing, or sends it the next piece. */
+/* Continues the exchange of scripts with one node: asks it for the next piece of a missing script,
+ * or sends it the next piece of a loaded one. */
 static void go_on(struct node *node, struct node_known *known)
 {
     const struct script_exchange *exchange = &node->exchange;
@@ -132,7 +135,8 @@ void node_exchange_add(struct node *node, const struct kv_argument *hash)
         buffer_must_add(&node->exchange.hashes, hash->bytes, hash->size);
 }
 
-/* A node that is late gets a FLUSH all the same, or it would bring the scripts back. */
+/* Sends the exchange's first message to the other nodes. A node that still owes a reply is skipped,
+ * except for SCRIPT FLUSH: otherwise the flushed scripts could be fetched back from it. */
 void node_exchange_send(struct node *node)
 {
     for (int i = 0; i < NODE_KNOWN_MAX && node->known[i].is_used; i++) {
@@ -173,7 +177,8 @@ static void on_reply(struct node *node, struct node_known *known, const struct p
 
 /* -- Other nodes' requests --------------------------------------------------------------------- */
 
-/* A source that is on its way here must not outlive the flush, so a FIND begins anew. */
+/* Handles SCRIPT FLUSH. A script that is partly received must not survive the flush, so a search
+ * for scripts that is in progress starts again. */
 static void flush(struct node *node)
 {
     if (node->scripts.interpreter != NULL)

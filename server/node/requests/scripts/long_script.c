@@ -13,7 +13,8 @@
 
 static const char too_long[] = "ERR the script has taken too long: the limit is ScriptMs";
 static const char killed[] = "ERR Script killed by user with SCRIPT KILL: it has had no effect";
-static const char interrupted[] = "ERR the script was interrupted"; /* never sent to a client */
+/* an internal marker, which is never sent to a client */
+static const char interrupted[] = "ERR the script was interrupted";
 
 bool node_has_long_script(const struct node *node)
 {

@@ -38,7 +38,8 @@ struct node_long_script {
     struct os_stack *stack; /* NULL: the script is not running */
     struct request request;
     struct buffer reply;
-    /* freed in the turn after the script ends, when its reply has left */
+    /* the long script's own Lua interpreter; freed in the turn after the script ends, when its
+     * reply has left */
     struct scripts *interpreter;
 };
 
@@ -48,7 +49,8 @@ bool node_runs_long_script(const struct node *node);
 /* Whether a long script has run for LONG_SCRIPT_BUSY_MS, so that writes get BUSY. */
 bool node_script_refuses_writes(const struct node *node);
 
-/* Makes a request the long script, after its first run has taken too long. */
+/* Takes a script whose first run was aborted for taking too long. It becomes the node's one long
+ * script, and runs again in time slices. */
 enum client_verdict node_take_long_script(struct node *node, struct client *client,
                                           const struct request *request);
 /* Whether a request must wait, or gets BUSY, while there is a long script. */

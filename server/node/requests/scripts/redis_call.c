@@ -41,9 +41,9 @@ uint64_t node_reply_room(const struct node *node, const struct buffer *reply)
     return reply->size < most ? most - reply->size : 0;
 }
 
-/* Returns the limit that the run would exceed with another write of `size` bytes and so many
- * `arguments`, or NULL. Older nodes accept no larger record than they would write, and send no
- * heartbeats during long work. */
+/* Returns the limit that the script run would exceed with another write of `size` bytes and so many
+ * `arguments`, or NULL. The limits are lower while nodes of an older release may be members: those
+ * accept no larger record than they would write, and send no heartbeats during long work. */
 static const char *why_too_much(const struct node *node, size_t size, uint32_t arguments,
                                 const struct kv_cost *cost)
 {
@@ -59,7 +59,8 @@ static const char *why_too_much(const struct node *node, size_t size, uint32_t a
                           kv_overlay_work(node->scripts.overlay) + cost->work - run->cost.work))
         return node_too_much_for_older;
     if (all > SCRIPT_SHARED_BYTES_MAX && !node_runs_long_script(node))
-        return script_too_slow; /* restart it as a long script, which has its own entry */
+        /* abort the run and restart it as a long script, which has a log entry of its own */
+        return script_too_slow;
     return all > KV_OP_SIZE_MAX ? "ERR one script writes at most 256 MiB" : NULL;
 }
 
@@ -103,7 +104,8 @@ static bool is_full_for(const struct node *node, size_t size, uint64_t grown,
 {
     const struct kv_record written = {
         .type = KV_RECORD_OP,
-        .has_identity = true, /* the larger case: a forwarded request */
+        /* assume a forwarded request, whose record is larger since it has an identity */
+        .has_identity = true,
         .value_size = (uint32_t)(node->scripts.run.writes.size + size + KV_OP_HEADER_SIZE),
     };
     const uint64_t overtaken = node_overtaken_bytes(&node->pending, sum);
@@ -165,10 +167,10 @@ static void refuse_op(struct node *node, const struct kv_op *op, const char *err
     stored_reply_put_error(reply, error);
 }
 
-/* Whether the run may make this write. If space is lacking and the write is a script's first,
- * only this op fails; otherwise the whole run ends. So a transaction is never done in part. But
- * the space may lack only by the estimates for earlier writes: then the run waits for those.
- * `sum` is the cost of all the run's writes, this one included. */
+/* Whether the script run may make this write. If space is lacking and the write is a script's
+ * first, only this op fails; otherwise the whole run ends, so a transaction is never done in part.
+ * If space is lacking only by the estimates for writes in flight, the run waits until those are
+ * applied. `sum` is the cost of all the run's writes, this one included. */
 static bool may_write(struct node *node, const struct kv_op *op, const struct kv_cost *cost,
                       const struct kv_cost *sum, struct buffer *reply)
 {
@@ -218,9 +220,10 @@ static void collect(void *context, const struct kv_reply *given)
 
 struct parts {
     int64_t cursor;
-    /* counts the elements of the current SCAN's reply, from -SCAN_ELEMENTS on */
+    /* counts the elements of the current SCAN's reply; negative for the array header and the cursor
+     * before the keys */
     int elements;
-    /* the header of the array of keys; its length is summed over all SCANs */
+    /* the array header of the reply to KEYS; its length is summed over all SCANs */
     struct kv_reply first;
     struct collector others;
 };
@@ -290,9 +293,10 @@ static void check_overlay(struct node *node)
             "ERR the script has used too many keys: the limit is StoreBytes, and at least 1 GiB";
 }
 
-/* Ends a run whose writes would take too long on every node. Their fixed work also lowers the bound on
- * the rest when they are applied, and no op may fail there that has succeeded on the overlay. The
- * logged reply is not counted yet, hence the margin. */
+/* Ends a script run whose writes would exceed the work budget of a log entry (kv/op/work.h). When
+ * the writes are applied, their fixed work reduces the budget for data-dependent work, and no op
+ * that has succeeded on the overlay may fail then. A margin is left for the script's reply, which
+ * is logged too. */
 static void check_work(struct node *node)
 {
     struct node_script_run *run = &node->scripts.run;
@@ -301,8 +305,8 @@ static void check_work(struct node *node)
     if (excess == 0 || run->budget.reached != NULL)
         return;
     if (!node_runs_long_script(node))
-        run->budget.reached =
-            script_too_slow; /* restart it as a long script, the first of its entry */
+        /* abort the run and restart it as a long script, which comes first in its log entry */
+        run->budget.reached = script_too_slow;
     else if (fixed > KV_WORK_MAX || excess + kv_overlay_work(node->scripts.overlay) > KV_WORK_MAX)
         run->budget.reached = command_too_much_work;
 }
@@ -320,7 +324,8 @@ static bool reads_feed(const struct kv_op *op)
 
 void node_script_execute(struct node *node, const struct kv_op *given, struct buffer *reply)
 {
-    struct kv_op copy = *given, *op = &copy; /* the overlay notes the hash of its key */
+    /* a copy, since the overlay stores the hash of the key in the op */
+    struct kv_op copy = *given, *op = &copy;
     struct node_script_run *run = &node->scripts.run;
     struct collector collector = { node->clients, &run->budget, reply,
                                    reply->size + node_reply_room(node, reply) };
@@ -455,7 +460,7 @@ static void on_note(void *context, const char *text, size_t size)
     struct node *node = context;
     char whole[LOGGER_QUOTE_MAX], quoted[LOGGER_QUOTE_MAX];
 
-    if (node->scripts.notes++ >= NOTES_MAX) /* the count restarts each turn */
+    if (node->scripts.notes++ >= NOTES_MAX) /* the count of redis.log() lines restarts each turn */
         return;
     snprintf(whole, sizeof whole, "%.*s", size < sizeof whole ? (int)size : LOGGER_QUOTE_MAX - 1,
              text);

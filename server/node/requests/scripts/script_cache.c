@@ -16,7 +16,7 @@ const char node_no_script[] = "NOSCRIPT No matching script. Please use EVAL.";
 struct names {
     const struct kv_op *op;
     size_t offset;
-    uint32_t passed; /* arguments */
+    uint32_t passed; /* how many of the op's arguments the cursor has passed */
     struct kv_argument name;
     bool is_hash;
 };
@@ -50,7 +50,8 @@ static bool next_name(struct node *node, struct names *names)
     return false;
 }
 
-/* Whether the cursor is at a hash that only another node may know. */
+/* Whether the cursor is at a script hash that this node's cache lacks, so that other nodes must be
+ * asked for the script. */
 static bool is_missing(struct node *node, const struct names *names)
 {
     struct known_script found;
@@ -190,7 +191,8 @@ static void put_text(struct buffer *reply, const char *text)
                                                 .size = (uint32_t)strlen(text) });
 }
 
-/* These append the reply, or return false if the request must be held for other nodes. */
+/* These execute SCRIPT subcommands and append the reply. They return false if the request must
+ * first wait for replies from other nodes. */
 
 static bool load(struct node *node, const struct client *client, const struct kv_argument *source,
                  struct buffer *reply)

@@ -24,8 +24,9 @@ enum client_verdict node_take_scripts(struct node *node, struct client *client,
  * RAFT_NODE_NONE: it is from this node's own client. */
 bool node_cache_scripts(struct node *node, const struct client *client, const struct kv_op *op,
                         uint32_t sender);
-/* Makes a request of this node's own client fit for any leader. `resolved` is valid until the next
- * call of this function. Returns NULL or a Redis error. */
+/* Prepares a script request of this node's own client for the leader: below feature level 5, each
+ * EVALSHA becomes an EVAL with the source. `resolved` is valid until the next call of this
+ * function. Returns NULL or a Redis error. */
 const char *node_resolve_scripts(struct node *node, const struct request *request,
                                  struct request *resolved);
 /* Copies the cached scripts that a request names into another interpreter. */

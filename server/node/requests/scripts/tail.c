@@ -21,8 +21,8 @@ bool node_tail_is_short(const struct node *node)
     return bytes <= TAIL_BYTES_MAX && bytes <= node->config->limits.uncommitted_bytes;
 }
 
-/* Whether the entry is one of this leader's batches. Only then are its costs counted, and a reply can
- * wait for it. */
+/* Whether the log entry at `index` is a batch that this leader has proposed. Only for such an entry
+ * are the costs known, and can a script's reply wait until it is applied. */
 static bool is_batch(const struct node_pending *pending, uint64_t index)
 {
     for (uint64_t i = pending->batch_first; i != pending->batch_last; i++)
@@ -31,8 +31,9 @@ static bool is_batch(const struct node_pending *pending, uint64_t index)
     return false;
 }
 
-/* The overlay borrows values from the records, for longer than the log lends them. So they are copied
- * to `tail`, which has space for all and never moves. */
+/* Replays the records of an unapplied entry on the overlay. The overlay borrows their values for
+ * longer than the log keeps them in place. So they are first copied to the buffer `tail`, which has
+ * space for all and never moves. */
 static bool replay_records(struct node *node, const struct entry *entry)
 {
     struct node_scripts *scripts = &node->scripts;

@@ -25,12 +25,15 @@
 struct node;
 
 #define TAIL_ENTRIES_MAX 3
-/* To replay so many bytes, or so much work (kv/op/work.h), takes about a millisecond. */
+/* The most bytes, and the most work (kv/op/work.h), of unapplied entries that are replayed for
+ * scripts. Either takes about a millisecond. */
 #define TAIL_BYTES_MAX (32u << 10)
 #define TAIL_WORK_MAX (1u << 20)
 
-/* Whether scripts may run on top of the tail, as far as that is known without reading it. */
+/* Whether the unapplied end of the log is short enough to be replayed, so that scripts can run on
+ * top of it. The entries themselves are not read. */
 bool node_tail_is_short(const struct node *node);
-/* Begins the turn's overlay with the state after the tail, which must be short or empty, for an entry
- * with this log clock. Returns false, and begins none, if scripts must wait for an applied log. */
+/* Begins the turn's overlay, and replays the unapplied log entries on it; they must be few
+ * (node_tail_is_short()) or none. `clock_ms` is the log clock of the scripts' entry. Returns false,
+ * without an overlay, if scripts must wait until the log is applied. */
 bool node_begin_overlay_on_tail(struct node *node, uint64_t clock_ms);
