@@ -195,21 +195,20 @@ static void hold(const struct taken *taken, const struct kv_op *release, struct 
     op_scratch_release(held, bytes, size);
 }
 
-void held_apply_pop(struct kv *kv, const struct kv_record *record,
+void held_apply_pop(struct kv *kv, const struct kv_op *pop, uint64_t client, uint64_t sequence,
                     const struct kv_listener *listener)
 {
-    const struct kv_op pop = kv_record_op(record);
-    const struct kv_held name = { .client = record->client,
-                                  .sequence = record->sequence,
-                                  .database = pop.database };
+    const struct kv_held name = { .client = client,
+                                  .sequence = sequence,
+                                  .database = pop->database };
     const struct kv_op release = kv_release_of(&name, 0);
-    struct kv_op put_back = kv_put_back_of(&pop, kv_pop_expires_unix_ms(kv, &pop));
+    struct kv_op put_back = kv_put_back_of(pop, kv_pop_expires_unix_ms(kv, pop));
     struct taken taken = { .held = kv_database_of(kv, KV_HELD),
                            .listener = listener,
                            .capacity = COST_SMALL_VALUE };
 
     taken.bytes = op_scratch(taken.held, taken.capacity);
-    kv_op_apply(kv, &pop, &(struct kv_listener){ .on_reply = take, .context = &taken });
+    kv_op_apply(kv, pop, &(struct kv_listener){ .on_reply = take, .context = &taken });
     if (taken.count > 1)
         hold(&taken, &release, &put_back);
     op_scratch_release(taken.held, taken.bytes, taken.capacity);

@@ -19,7 +19,7 @@
  * blocked clients stay with that number too. */
 #pragma once
 
-#include "kv/record.h"
+#include "kv/op/op.h"
 
 #define KV_HELD_PART_BYTES (1u << 20)
 
@@ -58,6 +58,6 @@ int64_t kv_pop_expires_unix_ms(const struct kv *kv, const struct kv_op *pop);
 struct kv_op kv_put_back_of(const struct kv_op *pop, int64_t expires_unix_ms);
 
 /* For kv_apply(): executes a blocked client's pop that has the option KV_HOLD, and stores the
- * popped elements under the record's identity until they are released. */
-void held_apply_pop(struct kv *kv, const struct kv_record *record,
+ * popped elements under `client` and `sequence`, its record's identity, until they are released. */
+void held_apply_pop(struct kv *kv, const struct kv_op *pop, uint64_t client, uint64_t sequence,
                     const struct kv_listener *listener);

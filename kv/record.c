@@ -210,7 +210,7 @@ void kv_apply(struct kv *kv, const struct kv_record *record, const struct kv_lis
     const struct kv_op op = kv_record_op(record);
 
     if (record->has_identity && kv_op_holds(&op))
-        held_apply_pop(kv, record, listener);
+        held_apply_pop(kv, &op, record->client, record->sequence, listener);
     else
         kv_op_apply(kv, &op, listener);
 }
