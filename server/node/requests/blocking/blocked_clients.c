@@ -69,6 +69,7 @@ struct blocked_client *blocked_add(struct node *node, const struct kv_op *op)
         .number = ++blocking->last_number << BLOCKED_SLOT_BITS | slot,
         .began_ns = node->now_ns,
         .releases = kv_op_has_flag(op, OP_RELEASES),
+        .returns = kv_op_has_flag(op, OP_RELEASES) && !kv_op_confirms(op),
         .keys = keys_of(op),
         .size = size,
     };
@@ -76,6 +77,7 @@ struct blocked_client *blocked_add(struct node *node, const struct kv_op *op)
     blocking->slots[slot] = blocked;
     blocking->count++;
     blocking->releases += blocked->releases;
+    blocking->returns += blocked->returns;
     blocking->bytes += bytes_of(size, blocked->keys);
     list_append(&blocking->unsent, &blocked->in_list);
     return blocked;
@@ -105,6 +107,7 @@ void blocked_drop(struct node *node, struct blocked_client *blocked)
     blocking->slots[BLOCKED_SLOT(blocked->number)] = NULL;
     blocking->count--;
     blocking->releases -= blocked->releases;
+    blocking->returns -= blocked->returns;
     blocking->bytes -= bytes_of(blocked->size, blocked->keys);
     heap_remove(&blocking->due, &blocked->due);
     list_remove(&blocked->in_list);
@@ -394,9 +397,30 @@ void blocked_log_lost_element(struct node *node, const char *why)
                  "why=\"%s\"", why);
 }
 
-/* Registers a blocked client with the leader again, under a new number. The leader drops the old
- * registration, which has the same slot. A pop that is still applied for the old number finds no
- * client, so its elements are put back. */
+/* Marks all blocked clients as unregistered, because the leader has forgotten them or is about
+ * to. */
+static void unregister_all(struct node *node)
+{
+    struct node_blocking *blocking = &node->blocking;
+    struct list_link *next;
+
+    blocking->state = BLOCKING_CLOSED;
+    /* the clients register with the leader again, in their original order */
+    list_move(&blocking->unsent, &blocking->registered);
+    list_move(&blocking->registered, &blocking->unsent);
+    for (struct list_link *at = blocking->unsent.next; at != &blocking->unsent; at = next) {
+        struct blocked_client *blocked = CONTAINER_OF(at, struct blocked_client, in_list);
+        next = at->next;
+        blocked->is_in_doubt |= blocked->is_registered;
+        blocked->is_registered = false;
+        blocked->sent = 0;
+        if (blocked->end == BLOCKED_LEFT)
+            blocked_drop(node, blocked);
+    }
+}
+
+/* Gives a blocked client a new number, under which it registers again. A pop that is still applied
+ * for the old number finds no client, so its elements are put back. */
 static void renumber(struct node_blocking *blocking, struct blocked_client *blocked)
 {
     blocked->number = ++blocking->last_number << BLOCKED_SLOT_BITS | BLOCKED_SLOT(blocked->number);
@@ -405,7 +429,8 @@ static void renumber(struct node_blocking *blocking, struct blocked_client *bloc
     blocked->is_registered = blocked->is_in_doubt = false;
     blocked->sent = 0;
     list_remove(&blocked->in_list);
-    list_append(&blocking->unsent, &blocked->in_list);
+    list_append(blocked->releases ? &blocking->unsent : &blocking->back, &blocked->in_list);
+    blocking->awaits_returns |= !blocked->releases;
 }
 
 /* A snapshot from the leader may cover the pops of registered clients, so their outcomes become
@@ -430,6 +455,10 @@ void node_blocking_on_snapshot(struct node *node)
             blocked_log_lost_element(node, "a snapshot may cover the entry that puts it back");
             blocked_drop(node, blocked);
         }
+    }
+    if (blocking->awaits_returns) {
+        blocking->back_ns = node->now_ns;
+        unregister_all(node); /* to learn the index after which no earlier pop can come */
     }
     if (clients > 0)
         logger_write(&node->logger, LOGGER_WARN,
@@ -459,28 +488,6 @@ static void send_message(struct node *node, enum peer_block_kind kind,
                               .number = blocked == NULL ? 0 : blocked->number,
                               .has_left = blocked != NULL && blocked->end == BLOCKED_LEFT,
                               .kind = (uint16_t)kind });
-}
-
-/* Marks all blocked clients as unregistered, because the leader has forgotten them or is about
- * to. */
-static void unregister_all(struct node *node)
-{
-    struct node_blocking *blocking = &node->blocking;
-    struct list_link *next;
-
-    blocking->state = BLOCKING_CLOSED;
-    /* the clients register with the leader again, in their original order */
-    list_move(&blocking->unsent, &blocking->registered);
-    list_move(&blocking->registered, &blocking->unsent);
-    for (struct list_link *at = blocking->unsent.next; at != &blocking->unsent; at = next) {
-        struct blocked_client *blocked = CONTAINER_OF(at, struct blocked_client, in_list);
-        next = at->next;
-        blocked->is_in_doubt |= blocked->is_registered;
-        blocked->is_registered = false;
-        blocked->sent = 0;
-        if (blocked->end == BLOCKED_LEFT)
-            blocked_drop(node, blocked);
-    }
 }
 
 void node_blocking_lost(struct node *node, uint32_t peer)
@@ -597,7 +604,10 @@ static void send_to_leader(struct node *node)
 
 static bool has_caught_up(const struct node *node)
 {
-    return !list_is_empty(&node->blocking.back) && node->applied_index >= node->blocking.back_index;
+    const struct node_blocking *blocking = &node->blocking;
+
+    return !list_is_empty(&blocking->back) && node->applied_index >= blocking->back_index &&
+           !blocking->awaits_returns;
 }
 
 void node_blocking_turn(struct node *node)
@@ -616,8 +626,11 @@ void node_blocking_turn(struct node *node)
     node_readers_turn(node);
     if (has_caught_up(node) && node->now_ns >= blocking->back_ns)
         list_move(&blocking->back, &blocking->unsent);
-    if (!list_is_empty(&blocking->unsent) || !list_is_empty(&blocking->registered))
+    if (!list_is_empty(&blocking->unsent) || !list_is_empty(&blocking->registered) ||
+        blocking->awaits_returns)
         sync_with_leader(node);
+    if (blocking->state == BLOCKING_OPEN && blocking->returns == 0)
+        blocking->awaits_returns = false;
     send_to_leader(node);
 }
 

@@ -41,7 +41,8 @@
  * All of that relies on the origin: if it dies, or never sees the pop, the element is lost. With
  * "Pops": "at-least-once", the store itself holds the element until the origin has confirmed its
  * delivery (held_pops.h). To put it back is then to release it. And a snapshot leaves no outcome
- * unknown: the origin returns whatever was popped, and the client stays blocked under a new number. */
+ * unknown: the origin returns whatever was popped, and the client stays blocked under a new number.
+ * It is registered again only after that return, or its own pop could make it find nothing. */
 #pragma once
 
 #include <stdbool.h>
@@ -102,6 +103,7 @@ struct blocked_client {
     /* the store will keep the popped elements until their delivery is confirmed (held_pops.h) */
     bool holds;
     bool releases; /* this entry has no client: its op ends a held pop (held_pops.h) */
+    bool returns;  /* the op ends a held pop by putting its elements back */
     bool noreply;
     uint32_t keys;
     uint32_t size, sent; /* the size of `op`, and how much of it was sent to the leader */
@@ -121,6 +123,7 @@ struct node_blocking {
     uint32_t count, capacity, last_slot;
     /* how many entries are no clients, but ops that end a held pop (held_pops.h) */
     uint32_t releases;
+    uint32_t returns; /* how many of those put the elements back */
     bool has_snapshot; /* a snapshot has replaced the store since the last turn */
     uint64_t last_number;
     /* the identity of this process in the log records of its clients' pops; 0: no client has
@@ -133,11 +136,13 @@ struct node_blocking {
     struct list_link unsent, registered;
     struct list_link woken; /* XREAD clients whose streams have changed (xread.h) */
     /* blocked clients that the leader has handed back, because this node could not deliver their
-     * elements */
+     * elements; or that were renumbered after a snapshot */
     struct list_link back;
     /* The clients in `back` register with the leader again once `back_index` is applied, and not
      * before `back_ns`. */
     uint64_t back_index, back_ns;
+    /* After a snapshot, `back` also waits until all earlier pops are applied, and have returned. */
+    bool awaits_returns;
 
     enum node_blocking_state state;
     uint32_t leader;
