@@ -18,6 +18,7 @@
 #include "server/client/connection.h"
 #include "server/client/encode.h"
 #include "server/client/forward_codec.h"
+#include "server/client/script_op.h"
 #include "server/client/text/text.h"
 #include "server/client/text/wrong_protocol.h"
 #include "server/client/tls_handshake.h"
@@ -27,6 +28,8 @@
 #define VALUE_REPLY_OVERHEAD 64u  /* the header and line end of a value's reply */
 #define PRESSURE_READ_BYTES 2048u /* size of one read when more than half of the memory is in use */
 #define AHEAD_BYTES_MAX (4u << 20) /* bytes that are read ahead while a client is blocked */
+/* Forwarded scripts may wait for seconds behind a long one. They leave the rest to reads. */
+#define SCRIPTS_AT_ONCE_BYTES (CLIENT_READS_AT_ONCE_BYTES / 8 * 7)
 
 static size_t leftover_size(const struct client *client)
 {
@@ -35,6 +38,14 @@ static size_t leftover_size(const struct client *client)
 
 /* -- Parsing ----------------------------------------------------------------------------------- */
 
+/* Whether this node forwards requests to itself through the connection. They have reserved memory at
+ * their clients' connections, until they are done. So they must not wait for memory again, nor in a
+ * queue behind a request that does. */
+static bool is_own_channel(const struct client *client)
+{
+    return client->channel != NULL && client->channel->ways.is_own;
+}
+
 /* The expected size of the reply to a read, as far as the owner knows it. */
 static uint64_t reply_cost(const struct client *client, struct request *request)
 {
@@ -42,7 +53,8 @@ static uint64_t reply_cost(const struct client *client, struct request *request)
 
     bool is_op = request->type == REQUEST_OP ||
                  (request->type == REQUEST_WAIT && !kv_op_is_write(&request->op));
-    if ((!is_op && request->type != REQUEST_SCRIPT) ||
+    /* SCRIPT KILL must not wait for the memory of the scripts that wait for it. */
+    if ((!is_op && (request->type != REQUEST_SCRIPT || script_is_kill(request))) ||
         (is_op && kv_record_type_of(&request->op) != KV_RECORD_OP)) /* the reply is one line */
         return 0;
     if (clients->owner.value_size == NULL)
@@ -67,14 +79,17 @@ static enum step admit_read(const struct client *client, const struct request *r
     uint64_t own = client->output.size + client->reserved_bytes + cost;
     if (!is_alone && own > clients->output_max - clients->output_max / 4)
         return STEP_WAITS;
-    if (clients->reserved_bytes == 0)
+    if (clients->reserved_bytes == 0 || is_own_channel(client))
         return STEP_DONE;
     /* A very large reply must be admitted some time even if there are always other reads. */
     uint64_t counted =
         cost < CLIENT_READS_AT_ONCE_BYTES / 2 ? cost : CLIENT_READS_AT_ONCE_BYTES / 2;
+    /* All scripts have the same cost, so none fits before the first in the queue. */
+    if (request->type == REQUEST_SCRIPT &&
+        clients->reserved_bytes + counted > SCRIPTS_AT_ONCE_BYTES)
+        return STEP_QUEUED;
     if (clients->reserved_bytes + counted > CLIENT_READS_AT_ONCE_BYTES)
-        /* all scripts have the same cost, so none fits before the first in the queue */
-        return request->type == REQUEST_SCRIPT ? STEP_QUEUED : STEP_STARVES;
+        return STEP_STARVES;
     uint64_t all = clients_memory(clients) + clients->reserved_bytes + cost;
     return all > clients->memory_max - clients->memory_max / 4 ? STEP_STARVES : STEP_DONE;
 }
@@ -155,7 +170,7 @@ static enum step hand_over(struct client *client, const struct request *request,
     case CLIENT_HELD:
         return STEP_HELD;
     case CLIENT_QUEUED:
-        return STEP_QUEUED;
+        return is_own_channel(client) ? STEP_HELD : STEP_QUEUED;
     }
     clients->stats.requests++;
     client->request_number = ++clients->request_numbers;

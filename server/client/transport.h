@@ -15,6 +15,7 @@ struct client;
 struct clients_channel {
     void *context;
     uint32_t node; /* the other node */
+    bool is_own;   /* that is this node, which has become the leader with requests on their way */
     /* Returns the number of bytes that were accepted; 0: none now, try again in a later turn. */
     size_t (*send)(void *context, const struct iovec *parts, int part_count);
     /* Called when the channel is closed, as the last call. `taken`: the number of its requests that

@@ -401,6 +401,41 @@ def a_released_node_gets_sources(build):
         check(all(node.status()["peers_bad_frames"] == "0" for node in cluster.nodes), "no node gets a frame that it does not know")
 
 
+def a_new_leader_serves_what_it_had_forwarded(build):
+    """The requests of its own clients have reserved all memory for replies, and come to it a second time. Whichever
+    follower wins has them."""
+    scripts = [["EVAL", "return 1", 0]] * 20
+    long_read = [["SET", "k", 1], ["SINTERCARD", 100, *["set"] * 100]]
+    with Cluster(build, 3, CALM) as cluster:
+        for connections, commands in (40, scripts), (1, long_read):
+            make_whole(cluster)
+            ask_anew(cluster.leader().client_port, "SADD", "set", *range(300))
+            cluster.agree()
+            leader, followers = cluster.leader(), cluster.followers()
+            with contextlib.ExitStack() as stack:
+                clients = [stack.enter_context(Resp(node.client_port, patience(10)))
+                           for node in followers for _ in range(connections)]
+                leader.kill()
+                for client in clients:
+                    client.send(b"".join(map(encode, commands)))
+                answers = {client.raw() for client in clients for _ in commands}
+                check(answers <= {b":1\r\n", b"+OK\r\n", b":300\r\n"}, f"all are served: {answers}")
+
+
+def a_script_is_killed_however_many_wait(build):
+    with Cluster(build, 3, CALM) as cluster, contextlib.ExitStack() as stack:
+        make_whole(cluster)
+        follower = cluster.followers()[0]
+        endless, killer, *others = [stack.enter_context(Resp(follower.client_port, patience(10))) for _ in range(42)]
+        endless.send(encode(["EVAL", "while true do end", 0]))
+        for client in others:
+            client.send(encode(["EVAL", "return 1", 0]) * 20)
+        check(killer.value("GET", "k") is None, "reads go on")
+        eventually("the script is killed", lambda: killer.ask("SCRIPT", "KILL") == b"+OK\r\n")
+        answers = {client.raw() for client in others for _ in range(20)}
+        check(answers == {b":1\r\n"}, f"before the others are refused: {answers}")
+
+
 def a_write_with_an_id_counts_once(build):
     """As docs/redis/failover.md shows it. The first answer is lost with its node."""
     page = (pathlib.Path(__file__).parents[2] / "docs" / "redis" / "failover.md").read_text(encoding="utf-8")
@@ -423,5 +458,5 @@ run(no_update_is_lost, a_lock_outlives_its_leader, a_script_is_refused_while_not
     who_waits_for_a_script_does_not_spin, no_script_knows_of_a_death_before_the_log_does,
     those_that_run_together_share_their_limits, a_transaction_has_the_time_of_one_script, scripts_do_much_with_one_call,
     a_script_is_known_at_every_node, a_node_that_hangs_delays_one_search_for_a_script, a_released_node_gets_sources,
-    a_write_with_an_id_counts_once,
+    a_new_leader_serves_what_it_had_forwarded, a_script_is_killed_however_many_wait, a_write_with_an_id_counts_once,
     seconds=90)

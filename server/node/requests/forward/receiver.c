@@ -209,6 +209,7 @@ static struct node_channel *begin(struct node *node, uint32_t from,
     const struct clients_channel ways = {
         .context = channel,
         .node = from,
+        .is_own = from == node->self->id,
         .send = send_replies,
         .on_end = on_end,
     };
