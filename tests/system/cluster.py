@@ -22,6 +22,7 @@ a core: a factor on the deadlines that only end what hangs), RAFTKV_TEST_DIR (wh
 go), RAFTKV_KEEP (leave them there)."""
 
 import ctypes
+import faulthandler
 import hashlib
 import json
 import math
@@ -130,6 +131,7 @@ def run(*tests, seconds=60):
     raise_descriptor_limit()
 
     def stop(number, _frame):
+        faulthandler.dump_traceback()  # where each thread is, in case the test hangs
         raise SystemExit(f"ended by {signal.Signals(number).name}")
 
     signal.signal(signal.SIGTERM, stop)

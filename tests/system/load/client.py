@@ -7,7 +7,7 @@
 Each request must get exactly one reply, its own, unless the connection is closed. To see that, an ECHO with a word of
 its own follows each call's requests: a reply too few or too many puts that word in the wrong place.
 
-Nothing here has a time-out. Every fault ends, and then the run asks whether a reply is still missing. So a slow
+Nothing here has a time-out. The run watches for replies that are missing for too long, and fails then. So a slow
 machine cannot make an outcome unknown."""
 
 import asyncio

@@ -21,9 +21,14 @@ DISK_BYTES = 48 << 20
 SLOW_FLUSH_MS = 40
 POLL_SECONDS = 0.05
 STATUS_SECONDS = 0.2
+STALL_DEADLINES = 3  # no request waits so long, though it may meet a fault and then the recovery
 RELEASED_CONFIG = "released.json"  # server.json without the keys that the released version refuses
 
 logging.getLogger("asyncio").setLevel(logging.ERROR)  # it warns of each write to a node that has just died
+
+
+class Stalled(Failure):
+    """A node has not replied to a request."""
 
 
 class LoadNode(Node):
@@ -169,17 +174,44 @@ class Run:
     async def go(self):
         self._failure = asyncio.get_running_loop().create_future()
         course = self.spawn(self._course())
+        self.spawn(self._watch_replies())
         try:
             await asyncio.wait([course, self._failure], return_when=asyncio.FIRST_COMPLETED)
             if self._failure.done():
                 raise self._failure.result()
+        except BaseException as error:
+            if isinstance(error, (Stalled, asyncio.CancelledError)):  # the latter after a signal
+                self._print_waits(course)
+            raise
         finally:
+            self._is_stopping = True
             for workload in self.workloads:
                 workload.close()
             for task in list(self._tasks):
                 task.cancel()
             for connection in list(self.connections):
                 connection.close()
+
+    def _print_waits(self, course):
+        print("  the run waits in:")
+        coroutine = course.get_coro()
+        while frame := getattr(coroutine, "cr_frame", None):
+            print(f"    {frame.f_code.co_filename}:{frame.f_lineno} {frame.f_code.co_name}")
+            coroutine = coroutine.cr_await
+        print("  the oldest calls without a reply:", *self._unanswered(time.monotonic())[:5], sep="\n    ", flush=True)
+
+    def _unanswered(self, sent_before):
+        """(node's id, call) for the first call of each connection, the oldest first."""
+        calls = [(connection.node.id, connection.calls[0]) for connection in self.connections
+                 if connection.calls and connection.calls[0].sent < sent_before and not connection.calls[0].is_endless]
+        return sorted(calls, key=lambda pair: pair[1].sent)
+
+    async def _watch_replies(self):
+        """Clients have no time-outs, and faults and settle() wait for clients too."""
+        seconds = STALL_DEADLINES * self.deadline_seconds
+        while not (calls := self._unanswered(time.monotonic() - seconds)):
+            await asyncio.sleep(STATUS_SECONDS)
+        raise Stalled(f"each request gets a reply within {seconds:g} s: {calls[:3]}")
 
     def _on_done(self, task):
         self._tasks.discard(task)
@@ -243,13 +275,8 @@ class Run:
         await fault(self, chance)
         ended = time.monotonic()
         await self.settle()
-
-        def overdue():
-            return [(connection.node.id, connection.calls[0]) for connection in self.connections
-                    if connection.calls and connection.calls[0].sent < ended and not connection.calls[0].is_endless]
-
-        await self.until(lambda: f"each request gets a reply, or its connection is closed: {overdue()[:3]}",
-                         lambda: not overdue())
+        await self.until(lambda: f"each request gets a reply, or its connection is closed: {self._unanswered(ended)[:3]}",
+                         lambda: not self._unanswered(ended))
         for workload in self.workloads:
             await workload.after_fault()
 
