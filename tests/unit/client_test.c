@@ -18,6 +18,7 @@
 #include <unistd.h>
 
 #include "server/client/client.h"
+#include "server/client/forward_codec.h"
 #include "server/client/redis/pubsub/subscriptions.h"
 #include "server/client/redis/state.h"
 #include "server/client/transport.h"
@@ -3512,6 +3513,34 @@ START_TEST(no_two_requests_have_one_number)
 }
 END_TEST
 
+/* The first in the queue may wait for the memory that the channel's requests have reserved. */
+START_TEST(a_channel_of_the_node_itself_waits_in_no_queue)
+{
+    const struct clients_channel own = { .is_own = true,
+                                         .send = send_nowhere,
+                                         .on_end = forget_stream };
+    const struct request request = { .type = REQUEST_INDEX };
+    const struct forward_codec_request made = forward_codec_make_request(&request);
+    uint8_t bytes[256];
+    struct peer first;
+
+    world_init(&world, &usual);
+    world.queues = true;
+    peer_open(&world, &first);
+    peer_say(&first, "get a\r\n", 7);
+    settle(&world, &first);
+    ck_assert_uint_le(made.size, sizeof bytes);
+    forward_codec_encode_request(&made, bytes, NULL);
+    ck_assert(client_feed(clients_open(world.clients, &own), bytes, made.size));
+    turn(&world);
+    world.held = 0;
+    clients_offer_held(world.clients);
+    turn(&world);
+    ck_assert_uint_eq(world.held, 2); /* both were offered */
+    peer_close(&first);
+}
+END_TEST
+
 START_TEST(who_sends_without_end_leaves_turns_to_others)
 {
     struct peer greedy, modest;
@@ -3652,6 +3681,7 @@ int main(void)
     tcase_add_test(tcase, what_is_encrypted_and_not_sent_yet_is_not_lost);
     tcase_add_test(tcase, a_client_with_tls_is_refused_by_an_alert);
     tcase_add_test(tcase, no_two_requests_have_one_number);
+    tcase_add_test(tcase, a_channel_of_the_node_itself_waits_in_no_queue);
     tcase_add_test(tcase, who_sends_without_end_leaves_turns_to_others);
     suite_add_tcase(suite, tcase);
 
