@@ -3,9 +3,11 @@
 #include <assert.h>
 #include <string.h>
 
-#define AHEAD 8u             /* how many members ahead to prefetch */
-#define STEP_ELEMENTS 64u    /* elements that are merged in one step of work */
-#define COPY_ELEMENTS 65536u /* elements that one memcpy() copies */
+#define AHEAD 8u          /* how many members ahead to prefetch */
+#define STEP_ELEMENTS 64u /* elements that are merged in one step of work */
+/* A large array is copied in pieces of this many elements, so that the node can send heartbeats
+ * between them (kv/base/memory.h). */
+#define COPY_ELEMENTS 65536u
 
 /* -- Sorting ----------------------------------------------------------------------------------- */
 

@@ -95,8 +95,9 @@ struct store {
     struct kv_limits limits;
     /* the work of all writes so far, and of those before the current entry (kv/op/work.h) */
     uint64_t work, work_before;
-    /* the work charged so far to reads within transactions; further reads fail once it reaches
-     * KV_WORK_MAX */
+    /* A meter for the work of reads within transactions, which fail once it reaches KV_WORK_MAX. It
+     * does not start at 0, but at KV_WORK_MAX less the budget of the log entry's reads, or of the
+     * read-only transaction. */
     uint64_t read_work;
     const struct kv_listener *counted;  /* the listener whose reply is being measured; or NULL */
     uint64_t reply_bytes;               /* the size of that reply so far */

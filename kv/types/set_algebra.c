@@ -7,8 +7,8 @@
 
 /* more bytes than any machine has: a larger union certainly aborted release 0.2.0 */
 #define OLD_BYTES_MAX (UINT64_C(1) << 45)
-/* A large union is built in rounds, to bound its memory. Each round copies at least this many bytes
- * of members, if so many are left. */
+/* Below feature level 5, a large union is built in rounds, to bound its memory. Each round takes
+ * sets until their copies need at least this much memory, or none is left. */
 #define ROUND_BYTES (UINT64_C(32) << 20)
 
 /* A set or a sorted set that an op combines with others. */

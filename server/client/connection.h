@@ -48,8 +48,9 @@ struct client {
      * `input_need` bytes. */
     uint8_t *input;
     size_t input_start, input_end, input_capacity, input_need;
-    size_t input_space;       /* allocated size of `input`; bytes after input_capacity are unused */
-    uint64_t swallow;         /* see text_swallow() */
+    size_t input_space; /* allocated size of `input`; bytes after input_capacity are unused */
+    /* how much of a refused text request is still to be skipped, as text_swallow() counts it */
+    uint64_t swallow;
     struct session *session;  /* if the client speaks RESP; else NULL */
     struct kv_frozen *frozen; /* frozen.h; or NULL */
 

@@ -30,7 +30,7 @@ struct script_budget {
     uint64_t until_ns;
     bool is_late;         /* it pauses as soon as it can */
     uint64_t steps;       /* used so far */
-    uint32_t reply_bytes; /* the longest answer of a script */
+    uint32_t reply_bytes; /* the longest reply of a script */
     const char *reached;  /* the limit reached, as an error of Redis; or NULL */
 };
 

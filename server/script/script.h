@@ -26,7 +26,7 @@ struct script_flags {
     bool allows_oom; /* it may write to a full store */
 };
 
-/* Answers are stored as pieces: see script/stored_reply.h. */
+/* Replies are stored as elements: see script/stored_reply.h. */
 struct script_host {
     void *context;
     /* Runs the command, and puts its answer into `answer`, which is empty. */

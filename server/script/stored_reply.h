@@ -1,4 +1,4 @@
-/* Stored replies: the elements of kv/op/op.h as bytes (server/client/forward_codec.h), without
+/* Stored replies: the elements of kv/op/reply.h as bytes (server/client/forward_codec.h), without
  * gaps. */
 #pragma once
 

@@ -113,7 +113,7 @@ void session_reply_error(struct client *client, const char *text); /* "ERR …" 
 /* -- connection.c ------------------------------------------------------------------------ */
 
 /* These handle commands that need no request to the node, or make it themselves. Nothing else is
- * pending. When they return, the command gets its reply or its request is passed to the node. */
+ * pending. When they return, the command has its reply or its request is passed to the node. */
 session_handler session_ping, session_echo, session_hello, session_auth, session_select;
 session_handler session_quit, session_reset, session_time, session_function, session_cluster;
 session_handler session_multi, session_exec, session_discard, session_watch, session_unwatch;

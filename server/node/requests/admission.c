@@ -357,7 +357,9 @@ static bool is_too_much(const struct node *node, const struct kv_op *op)
     struct kv_in_flight in_flight = node_in_flight(node);
     struct kv_cost cost;
 
-    in_flight.moved_weight = 0; /* a blocked client is served after the write to its key */
+    /* A blocked client is served after the write to its own key. So the estimate of its op leaves
+     * out the elements that writes in flight may move or copy between keys. */
+    in_flight.moved_weight = 0;
     kv_op_cost(node->kv, op, &in_flight, &cost);
     return why_too_much(node, &cost) != NULL || cost.work > KV_WORK_MAX / 2;
 }

@@ -20,7 +20,8 @@ struct node_numsub {
     uint32_t *subscribers;
 };
 
-bool node_count_subscribers(void *context,
-                            struct subscriber_counts *numsub); /* a callback of clients_owner */
+/* Adds the other nodes' subscribers to the counts: clients_owner.add_subscriber_counts. Returns
+ * false while their replies are awaited; the client's request is then offered again. */
+bool node_count_subscribers(void *context, struct subscriber_counts *numsub);
 void node_on_numsub(void *context, uint32_t from, const struct peer_numsub *message);
 void node_numsub_release(struct node_numsub *numsub);

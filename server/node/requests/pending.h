@@ -90,7 +90,9 @@ struct node_pending {
     uint64_t moved_weight, moved_weight_batch;
     struct node_round rounds[NODE_ROUNDS_MAX]; /* a ring; the last round still collects reads */
     uint64_t round_first, round_last;
-    uint64_t ticket_last, ticket_confirmed; /* see node_confirm_leader() */
+    /* the last ticket that node_confirm_leader() has returned, and the last one whose read round
+     * has confirmed this leader */
+    uint64_t ticket_last, ticket_confirmed;
     /* confirmed reads that wait for a key to expire (expired_keys.h) */
     struct pending_list expiring;
 };

@@ -335,7 +335,7 @@ void node_on_unblock(void *context, struct client *client, enum client_unblock w
 
 static void end_due(struct node *node)
 {
-    /* time that this node has spent in long work does not count against the limit (breath.h) */
+    /* after long work (breath.h), the leader gets the whole of NODE_DOUBT_MS again to reply */
     const uint64_t calm_ns = node->busy_ns + NODE_DOUBT_MS * NODE_NS_PER_MS;
     struct heap_item *first;
 

@@ -132,8 +132,9 @@ static void keep_element(void *context, const struct kv_reply *element)
     stored_reply_put(context, element);
 }
 
-/* Returns the listener for a pop whose client has disconnected. It keeps the reply, so that the
- * elements can be put back; a held pop needs no such copy. Call it before the record is applied. */
+/* Returns the listener for a record of this node that has no client. It keeps the reply of a pop,
+ * so that the elements can be put back; a held pop or any other op needs no such copy. Call it
+ * before the record is applied. */
 static struct kv_listener keep_for_put_back(struct node *node, const struct kv_record *record)
 {
     const struct kv_op op = kv_record_op(record);

@@ -352,7 +352,8 @@ static void receive_op(struct node *node, struct origin *origin, const struct pe
     size_t size = message->size;
     struct kv_op op;
 
-    /* a new op begins: the previous client disconnected before all parts of its op were sent */
+    /* a new op begins: drop any parts of the previous one, whose client may have disconnected
+     * before all were sent */
     if (origin->op_number != message->number)
         buffer_take(parts, parts->size);
     origin->op_number = message->number;

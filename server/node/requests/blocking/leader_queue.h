@@ -78,13 +78,13 @@ struct origin {
     /* the parts received so far of an op that comes in several messages */
     struct buffer op;
     uint64_t op_number; /* the number of the blocked client to which `op` belongs */
-    /* the highest client number that this node has registered, and that client's rank in the queues
-     * of blocked clients */
+    /* the highest client number that the origin has registered, and that client's rank in the
+     * queues of blocked clients */
     uint64_t newest, newest_rank;
     enum origin_state state;
-    /* this node has asked for the leader's last log index, and waits for the reply */
+    /* the origin has asked for the leader's last log index, and waits for the reply */
     bool is_asked;
-    /* the leader reports its last log index to this node once the batch of this number is in the
+    /* the leader reports its last log index to the origin once the batch of this number is in the
      * log */
     uint64_t batch;
 };
@@ -101,8 +101,8 @@ struct node_leader_queue {
     /* until this time, the ops in `returning` get no log entry of their own: they only join other
      * writes */
     uint64_t returning_ns;
-    /* when to look next for held pops whose client's node is gone (held_pops.h); and the last batch
-     * that puts such pops back */
+    /* when to look next for held pops whose client's node is gone or cannot deliver (held_pops.h);
+     * and the last batch that puts such pops back */
     uint64_t orphans_ns, orphans_batch;
     /* registrations that have ended, and whose clients' nodes are still to be notified */
     struct list_link ended;

@@ -308,8 +308,8 @@ static void put_back(struct node *node)
             wake(node, CONTAINER_OF(returning->next, struct registration, in_list), NULL, true);
 }
 
-/* Once per election timeout, looks for held pops whose client's node is gone. A new leader waits
- * one timeout first, so that the other nodes can register with it. */
+/* Once per election timeout, looks for held pops whose client's node is gone or cannot deliver. A
+ * new leader waits one timeout first, so that the other nodes can register with it. */
 static void watch_orphans(struct node *node, bool may_log)
 {
     struct node_leader_queue *queue = &node->leader_queue;

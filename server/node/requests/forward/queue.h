@@ -40,7 +40,9 @@ struct node_forwarded {
     uint8_t outcome;
     /* for a script: how many leaders were lost while they may have been running it */
     uint8_t losses;
-    bool is_write; /* the request may write; true for every script */
+    /* The request may write. A forwarded script counts as a write, but SCRIPT KILL does not; a
+     * script that this node ran before it stepped down counts only if it made a log record. */
+    bool is_write;
     bool noreply;
 };
 
@@ -57,7 +59,7 @@ struct forward_queue {
     uint64_t base;           /* the number of the first request that was sent in this channel */
     uint64_t left_ns;        /* since when `leader` is no longer the leader; 0: it still is */
     uint64_t next_ns;        /* no new channel to the same leader opens before this time */
-    /* The leader has replied BUSY because of a long script, and takes only the requests below
+    /* The leader has announced that a long script refuses writes, and takes only the requests below
      * `busy_from`. The channel ends after their replies, and nothing more is sent in it
      * (receiver.h). */
     bool is_busy;
@@ -74,8 +76,9 @@ struct forward_queue {
     /* how many bytes of `replies` are complete elements of a reply whose rest has not arrived */
     size_t partial_bytes;
 
-    /* The following fields are for requests whose outcome is in doubt because their channel has
-     * closed (in_doubt.h). The bounds are request numbers. */
+    /* The following fields track what the log shows about the requests, even while the channel is
+     * open. That decides their outcome if it closes (in_doubt.h). The bounds are request
+     * numbers. */
     uint64_t seen;     /* the log has shown the outcome of the requests with lower numbers */
     size_t seen_bytes; /* how many bytes of `requests` belong to the requests below `seen` */
     /* requests with lower numbers are in doubt: the leader may have taken them before the channel

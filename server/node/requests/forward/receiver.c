@@ -12,7 +12,8 @@ bool node_takes_channels(const struct node *node, uint32_t peer)
 size_t node_channel_room(const struct node *node, uint32_t peer)
 {
     if (peer == node->self->id)
-        /* a former leader may still send the last replies of its channels */
+        /* a channel from this node to itself has room even after a step-down, for the last
+         * replies */
         return PEER_CHANNEL_BYTES_MAX;
     return node_takes_channels(node, peer) ? peers_channel_room(node->peers, peer) : 0;
 }

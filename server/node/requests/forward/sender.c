@@ -377,8 +377,8 @@ void node_forward_replies(struct node *node, uint32_t from, const struct peer_ch
     if (names_last_entry && !queue->is_open && queue->is_asked)
         queue->until = channel->position;
     if (names_last_entry || !queue->is_open)
-        /* ignore an index that was not asked for: a leader of release 0.2.0 may reply to this
-         * node's previous process */
+        /* A frame with an index never ends a channel, even if the index was not asked for: a leader
+         * of release 0.2.0 may reply to this node's previous process. */
         return;
     if (channel->size == 0) {
         end_channel(node, queue, channel->taken);

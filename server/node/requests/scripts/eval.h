@@ -138,8 +138,8 @@ void node_run_script(struct node *node, const struct kv_op *op, struct buffer *r
 bool node_make_script_record(struct node *node, const struct client *client,
                              const struct buffer *reply, struct kv_record *record);
 extern const char node_script_cannot_expire[];
-/* The reason for aborting a script that runs on top of unapplied log entries and might get a wrong
- * result there. The script runs again once the log is applied (tail.h). */
+/* The reason for aborting a script that runs on top of unapplied writes, and lacks space or reads
+ * the change feed there. The script runs again once the log is applied (tail.h). */
 extern const char node_script_needs_applied_log[];
 /* Adds the run's record to the turn's batch, and keeps the reply until the state that the run
  * has seen is certain. */

@@ -169,8 +169,8 @@ static void refuse_op(struct node *node, const struct kv_op *op, const char *err
 
 /* Whether the script run may make this write. If space is lacking and the write is a script's
  * first, only this op fails; otherwise the whole run ends, so a transaction is never done in part.
- * If space is lacking only by the estimates for writes in flight, the run waits until those are
- * applied. `sum` is the cost of all the run's writes, this one included. */
+ * On top of unapplied writes, whose sizes are only estimates, the run is instead repeated once
+ * those are applied. `sum` is the cost of all the run's writes, this one included. */
 static bool may_write(struct node *node, const struct kv_op *op, const struct kv_cost *cost,
                       const struct kv_cost *sum, struct buffer *reply)
 {
