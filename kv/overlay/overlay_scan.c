@@ -120,11 +120,9 @@ static void reply_new(void *context, const uint8_t *key, size_t key_size,
 /* Whether the overlay has the same keys as the store. */
 static bool is_untouched(const struct overlay_part *overlay)
 {
-    struct kv_stats stats;
+    const uint64_t expiry_ms = kv_next_expiry_ms(overlay->kv);
 
-    kv_stats(overlay->kv, &stats);
-    return overlay->own->keys == 0 &&
-           (stats.next_expiry_ms == 0 || stats.next_expiry_ms > overlay->own->store->clock_ms);
+    return overlay->own->keys == 0 && (expiry_ms == 0 || expiry_ms > overlay->own->store->clock_ms);
 }
 
 static void scan(const struct overlay_part *overlay, const struct kv_op *op,

@@ -526,7 +526,6 @@ void kv_stats(const struct kv *kv, struct kv_stats *stats)
         .last_version = store->last_version,
         .clock_ms = store->clock_ms,
     };
-    (void)kv_next_to_expire(store, &stats->next_expiry_ms);
     for (uint32_t i = 0; i < store->database_count; i++) {
         *(i == KV_USERS  ? &stats->users
           : i == KV_HELD ? &stats->held
@@ -543,6 +542,12 @@ void kv_count_keys(const struct kv *kv, uint32_t number, uint64_t *keys, uint64_
 
     *keys = database->keys;
     *expiring = database->expiry.heap.count;
+}
+
+uint64_t kv_next_expiry_ms(const struct kv *kv)
+{
+    uint64_t expires_ms;
+    return kv_next_to_expire(kv->store, &expires_ms) != NULL ? expires_ms : 0;
 }
 
 bool kv_has_expired(const struct kv *kv)

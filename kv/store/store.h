@@ -116,14 +116,15 @@ struct kv_stats {
     /* The memory if COPY had shared no pages. A snapshot has each copy whole, so a restart needs
      * this much. */
     uint64_t store_bytes;
-    uint64_t cleared_bytes;  /* allocated for what kv_free_cleared() will free */
-    uint64_t changes_bytes;  /* allocated for the change feed; not included in the fields above */
-    uint64_t last_version;   /* the highest version ever given */
-    uint64_t clock_ms;       /* the last applied log clock */
-    uint64_t next_expiry_ms; /* the earliest expiry, expired keys included; 0: no key expires */
+    uint64_t cleared_bytes; /* allocated for what kv_free_cleared() will free */
+    uint64_t changes_bytes; /* allocated for the change feed; not included in the fields above */
+    uint64_t last_version;  /* the highest version ever given */
+    uint64_t clock_ms;      /* the last applied log clock */
 };
 void kv_stats(const struct kv *kv, struct kv_stats *stats); /* O(1) */
 
+/* The earliest expiry of any key, in the log clock, expired keys included; 0: no key expires. */
+uint64_t kv_next_expiry_ms(const struct kv *kv);
 /* Whether there are expired keys to free. If so, the leader appends another clock entry. */
 bool kv_has_expired(const struct kv *kv);
 

@@ -403,13 +403,12 @@ static bool may_expire(const struct node *node)
 static uint64_t next_time_ms(const struct node *node)
 {
     uint64_t last_ms = node->clock.last_ms;
-    struct kv_stats stats;
+    uint64_t expiry_ms = kv_next_expiry_ms(node->kv);
 
-    kv_stats(node->kv, &stats);
-    if (stats.next_expiry_ms > last_ms && stats.next_expiry_ms <= last_ms + NODE_CLOCK_MS)
-        return stats.next_expiry_ms;
+    if (expiry_ms > last_ms && expiry_ms <= last_ms + NODE_CLOCK_MS)
+        return expiry_ms;
     bool all_applied = node->applied_index == node->raft.last_index;
-    return stats.expiring > 0 && all_applied ? last_ms + NODE_CLOCK_MS : 0;
+    return expiry_ms != 0 && all_applied ? last_ms + NODE_CLOCK_MS : 0;
 }
 
 void node_move_clock(struct node *node)
@@ -422,11 +421,7 @@ void node_move_clock(struct node *node)
 
 void node_keep_time(struct node *node)
 {
-    struct kv_stats stats = { 0 };
-
-    if (node->kv != NULL)
-        kv_stats(node->kv, &stats);
-    if (stats.expiring > 0)
+    if (node->kv != NULL && kv_next_expiry_ms(node->kv) != 0)
         node_move_clock(node);
 }
 

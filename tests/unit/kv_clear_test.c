@@ -92,7 +92,7 @@ START_TEST(what_is_left_is_an_empty_store)
     struct kv_stats stats = stats_of(kv), empty = stats_of(other);
     ck_assert_uint_eq(stats.keys, 0);
     ck_assert_uint_eq(stats.last_version, counts[_i]);
-    ck_assert_uint_eq(stats.next_expiry_ms, 0);
+    ck_assert_uint_eq(kv_next_expiry_ms(kv), 0);
     ck_assert_uint_le(stats.memory_bytes, empty.memory_bytes + SPARE_BYTES);
     ck_assert_uint_eq(stats.memory_bytes + stats.cleared_bytes, counting.bytes);
     for (uint32_t slot = 0; slot < KV_SLOTS; slot++) {

@@ -209,7 +209,7 @@ START_TEST(a_clock_that_goes_back_changes_nothing)
     struct kv_stats stats;
     kv_stats(kv, &stats);
     ck_assert_uint_eq(stats.clock_ms, 1000);
-    ck_assert_uint_eq(stats.next_expiry_ms, 1500);
+    ck_assert_uint_eq(kv_next_expiry_ms(kv), 1500);
     close_kv(kv, &counting);
 }
 END_TEST

@@ -468,7 +468,7 @@ void twin_check_sums(struct twin *twin, struct kv *kv)
     kv_stats(kv, &stats);
     ck_assert(kv_digest(kv) == digest_whole(&twin->digest, &whole));
     ck_assert_uint_eq(stats.keys, all);
-    ck_assert_uint_eq(stats.next_expiry_ms, next_expiry_ms);
+    ck_assert_uint_eq(kv_next_expiry_ms(kv), next_expiry_ms);
     ck_assert_uint_eq(stats.clock_ms, twin->clock_ms);
     ck_assert_uint_eq(stats.last_version, twin->last_version);
 }

@@ -20,13 +20,10 @@ static void set_deferred(struct client *client, bool defers)
 
 bool node_may_hit_expired_key(const struct node *node, const struct pending_list *expiring)
 {
-    struct kv_stats stats = { 0 };
+    const uint64_t expiry_ms = node->kv != NULL ? kv_next_expiry_ms(node->kv) : 0;
 
-    if (node->kv != NULL)
-        kv_stats(node->kv, &stats);
     return expiring->count > 0 ||
-           (stats.next_expiry_ms != 0 &&
-            stats.next_expiry_ms <= log_clock_ms(&node->clock, node->now_ns));
+           (expiry_ms != 0 && expiry_ms <= log_clock_ms(&node->clock, node->now_ns));
 }
 
 /* The log clock that decides which keys have expired for this read. A leader uses the clock at

@@ -305,10 +305,9 @@ bool node_read_by_script(struct node *node, const struct client *client,
  * other clients could still see keys that the script has reported as expired. */
 static bool has_seen_ahead(const struct node *node)
 {
-    struct kv_stats stats;
+    const uint64_t expiry_ms = kv_next_expiry_ms(node->kv);
 
-    kv_stats(node->kv, &stats);
-    return (stats.next_expiry_ms != 0 && stats.next_expiry_ms <= node->scripts.clock_ms) ||
+    return (expiry_ms != 0 && expiry_ms <= node->scripts.clock_ms) ||
            kv_overlay_has_expired(node->scripts.overlay);
 }
 
