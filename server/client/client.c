@@ -223,7 +223,7 @@ static void watch_request(struct client *client, bool is_new_request)
 static bool has_large_request(const struct client *client)
 {
     return client->input_end - client->input_start > LARGE_REQUEST_BYTES ||
-           session_facts(client->session).queued_bytes > LARGE_REQUEST_BYTES;
+           session_queued_bytes(client->session) > LARGE_REQUEST_BYTES;
 }
 
 uint64_t client_held_until_ns(const struct client *client)

@@ -35,7 +35,6 @@ void session_free(struct session *session); /* accepts NULL */
 struct session_facts {
     const char *name;     /* CLIENT SETNAME; "": none */
     size_t request_bytes; /* the minimum size of the request that is being received */
-    size_t queued_bytes;  /* of the commands since MULTI */
     bool is_in_multi;
     bool is_in_reply; /* some elements of a reply have been sent */
     bool is_silent;   /* CLIENT REPLY: the current request gets no reply */
@@ -43,6 +42,9 @@ struct session_facts {
 };
 /* Accepts NULL, for another protocol: then all facts are empty. */
 struct session_facts session_facts(const struct session *session);
+/* The bytes of the commands that are queued since MULTI; 0 for a NULL session. Each turn asks it of
+ * each client with input, so it is not among the facts above. */
+size_t session_queued_bytes(const struct session *session);
 
 /* The client's user has lost a permission: aborts its transaction. Returns false if the user may no
  * longer have one of the client's subscriptions. */

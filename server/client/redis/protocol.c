@@ -138,6 +138,11 @@ void session_free(struct session *session)
     free(session);
 }
 
+size_t session_queued_bytes(const struct session *session)
+{
+    return session != NULL ? session->queued.size : 0;
+}
+
 struct session_facts session_facts(const struct session *session)
 {
     if (session == NULL)
@@ -145,7 +150,6 @@ struct session_facts session_facts(const struct session *session)
     return (struct session_facts){
         .name = session->name,
         .request_bytes = session->whole,
-        .queued_bytes = session->queued.size,
         .is_in_multi = session->is_in_multi,
         .is_in_reply = session->reply_balance != 0,
         .is_silent = session_is_silent(session),
