@@ -14,8 +14,8 @@
 #include <stdbool.h>
 #include <stdint.h>
 
-#include "kv/base/siphash.h"
 #include "kv/base/limits.h"
+#include "kv/base/siphash.h"
 #include "kv/store/image.h"
 
 struct digest_item {

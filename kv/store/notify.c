@@ -12,7 +12,8 @@ struct kv_change_id kv_last_change(const struct kv *kv)
     return kv->store->own_feed.last;
 }
 
-void notify_key(const struct kv *kv, char type, const char *name, const struct kv_argument *key, uint64_t version)
+void notify_key(const struct kv *kv, char type, const char *name, const struct kv_argument *key,
+                uint64_t version)
 {
     const struct kv_observer *observer = kv->store->observer;
     const struct kv_event event = {
@@ -34,5 +35,6 @@ void notify_expired(const struct kv *kv, uint32_t item)
     if (!kv_is_observed(kv->store))
         return;
     const struct kv_item expired = kv_item_at(kv, item);
-    notify_key(kv, KV_EVENT_EXPIRED, "expired", &(struct kv_argument){ expired.key, expired.key_size }, 0);
+    notify_key(kv, KV_EVENT_EXPIRED, "expired",
+               &(struct kv_argument){ expired.key, expired.key_size }, 0);
 }

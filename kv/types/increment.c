@@ -1,7 +1,7 @@
 #include "kv/types/increment.h"
 
 bool sum_integer(const struct op_context *ctx, const struct kv_argument *old,
-                enum kv_error not_a_number, struct sum *sum)
+                 enum kv_error not_a_number, struct sum *sum)
 {
     int64_t number = 0;
 
@@ -29,8 +29,7 @@ static bool read_decimal(const struct op_context *ctx, const struct kv_argument 
 }
 
 bool sum_decimal(const struct op_context *ctx, const struct kv_argument *old,
-                        const struct kv_argument *increment, enum kv_error not_a_decimal,
-                        struct sum *sum)
+                 const struct kv_argument *increment, enum kv_error not_a_decimal, struct sum *sum)
 {
     struct decimal number = { 0 }, added;
 

@@ -33,4 +33,6 @@ static bool publish_is_valid(const struct kv_op *op)
 
 /* PUBLISH channel message; 1 for a sharded channel -> the number of subscribers, which the client's
  * node fills in (KV_FORM_SUBSCRIBERS). */
-OP_DEFINE(PUBLISH, LEVEL(4), ACL(OP_ON_CHANNEL), .name = "publish", .arguments = { .values = 2 }, .numbers = { OP_BOOLEAN }, .is_valid = publish_is_valid, .apply = publish, .cost = cost_small);
+OP_DEFINE(PUBLISH, LEVEL(4), ACL(OP_ON_CHANNEL), .name = "publish", .arguments = { .values = 2 },
+          .numbers = { OP_BOOLEAN }, .is_valid = publish_is_valid, .apply = publish,
+          .cost = cost_small);

@@ -123,7 +123,7 @@ struct node_blocking {
     uint32_t count, capacity, last_slot;
     /* how many entries are no clients, but ops that end a held pop (held_pops.h) */
     uint32_t releases;
-    uint32_t returns; /* how many of those put the elements back */
+    uint32_t returns;  /* how many of those put the elements back */
     bool has_snapshot; /* a snapshot has replaced the store since the last turn */
     uint64_t last_number;
     /* the identity of this process in the log records of its clients' pops; 0: no client has
