@@ -177,14 +177,14 @@ static struct kv_op note_keys(struct kv_overlay *overlay, const struct kv_op *op
 }
 
 uint64_t kv_overlay_version(struct kv_overlay *overlay, uint32_t database,
-                            const struct kv_argument *argument)
+                            const struct kv_argument *key)
 {
     struct overlay_part *part = &overlay->parts[database];
-    struct kv_key key = { argument->bytes, argument->size, .database = database };
+    struct kv_key hashed = { key->bytes, key->size, .database = database };
     struct found found;
 
-    note_key(part, &key, true);
-    (void)op_find_key(part->own, &key, &found);
+    note_key(part, &hashed, true);
+    (void)op_find_key(part->own, &hashed, &found);
     return found.item.version;
 }
 

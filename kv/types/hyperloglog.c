@@ -396,8 +396,10 @@ static double square_root(double x)
     double scale = 0x1p-53;
     uint64_t root = 0, rest = 0;
 
-    for (; x < 0.25; x *= 4)
+    while (x < 0.25) {
+        x *= 4;
         scale /= 2;
+    }
     uint64_t bits = (uint64_t)(x * 0x1p64);
     /* the 53 bits of a double's mantissa, and one more for rounding */
     for (int i = 0; i < 54; i++, bits <<= 2) {
@@ -415,31 +417,31 @@ static double square_root(double x)
  * (2017), as in Redis. Its function sigma corrects for the share `x` of registers that are still 0. */
 static double sigma(double x)
 {
-    double sum = x, before;
+    double sum = x, y = 1, before;
 
-    for (double y = 1;; y += y) {
+    do {
         x *= x;
         before = sum;
         sum += x * y;
-        if (sum == before)
-            return sum;
-    }
+        y += y;
+    } while (sum != before);
+    return sum;
 }
 
 /* Ertl's tau corrects for saturated registers; `x` is the share of the others. */
 static double tau(double x)
 {
-    double sum = 1 - x, before;
+    double sum = 1 - x, y = 0.5, before;
 
     if (x == 0 || x == 1)
         return 0;
-    for (double y = 0.5;; y /= 2) {
+    do {
         x = square_root(x);
         before = sum;
         sum -= (1 - x) * (1 - x) * y;
-        if (sum == before)
-            return sum / 3;
-    }
+        y /= 2;
+    } while (sum != before);
+    return sum / 3;
 }
 
 static int64_t estimate_count(const uint8_t registers[REGISTERS])

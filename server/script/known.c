@@ -88,20 +88,20 @@ static const char *add(struct scripts *scripts, const uint8_t *hash, const void 
     return NULL;
 }
 
-const char *scripts_learn(struct scripts *scripts, const void *bytes, size_t size, bool is_loaded)
+const char *scripts_learn(struct scripts *scripts, const void *source, size_t size, bool is_loaded)
 {
     uint8_t hash[SHA1_TEXT_SIZE + 1];
 
     if (size > SCRIPT_SOURCE_MAX)
         return script_too_long;
-    sha1_text(bytes, size, (char *)hash);
-    struct known_source *source = *find(scripts, hash);
-    if (source != NULL && (source->is_loaded || !is_loaded)) {
-        note_use(scripts, source);
+    sha1_text(source, size, (char *)hash);
+    struct known_source *known = *find(scripts, hash);
+    if (known != NULL && (known->is_loaded || !is_loaded)) {
+        note_use(scripts, known);
         return NULL;
     }
-    const char *error = is_loaded ? script_check_source(scripts, bytes, size) : NULL;
-    return error != NULL ? error : add(scripts, hash, bytes, size, is_loaded);
+    const char *error = is_loaded ? script_check_source(scripts, source, size) : NULL;
+    return error != NULL ? error : add(scripts, hash, source, size, is_loaded);
 }
 
 bool scripts_find(struct scripts *scripts, const struct kv_argument *hash,

@@ -156,7 +156,7 @@ extern const struct script_host node_script_host;
 uint64_t node_reply_room(const struct node *node, const struct buffer *reply);
 /* Executes one op of the run on the overlay, and appends its reply to `reply`. The reply is
  * complete unless the run has reached a limit. */
-void node_script_execute(struct node *node, const struct kv_op *op, struct buffer *reply);
+void node_script_execute(struct node *node, const struct kv_op *given, struct buffer *reply);
 /* The cost of all writes of the run. Valid only while the run's overlay exists. */
 struct kv_cost node_script_run_cost(const struct node *node);
 /* Whether the log, the store and the disk have space for the run's writes. A script cannot wait
