@@ -223,6 +223,49 @@ static int64_t count_unread(const struct kv *kv, const struct kv_argument *group
     return number;
 }
 
+static void count_ids(void *context, const struct kv_reply *reply)
+{
+    *(int *)context +=
+        reply->type == KV_REPLY_BYTES && memchr(reply->bytes, '-', reply->size) != NULL;
+}
+
+/* The number of entries in a consumer's PEL, as XPENDING lists them. */
+static int count_pending(const struct kv *kv, const struct kv_argument *consumer)
+{
+    static const uint8_t lowest[16];
+    const struct kv_argument arguments[] = { GROUP, { lowest, sizeof lowest }, HIGHEST, *consumer };
+    const struct kv_op made = make(KV_OP_XPENDING, arguments, 5, (int64_t[]){ 10, 0 });
+    int count = 0;
+
+    kv_ask(kv, &made, 0, &(struct kv_listener){ .on_reply = count_ids, .context = &count });
+    return count;
+}
+
+START_TEST(an_entry_leaves_its_consumer_when_claimed_or_acknowledged)
+{
+    static const uint8_t zeros[24];
+    static const int64_t none[2];
+    const struct kv_argument empty = BYTES(""), me = BYTES("me"), you = BYTES("you");
+    struct counting counting = { .fill = 0xa5 };
+    const struct kv_allocator allocator = counting_allocator(&counting);
+    struct kv *kv = kv_new(&allocator, hash_key);
+
+    op(kv, KV_OP_XADD, (struct kv_argument[]){ BYTES("jobs"), HIGHEST, empty, me, me }, 5, none);
+    op(kv, KV_OP_XGROUP, (struct kv_argument[]){ GROUP, { zeros, 16 } }, 3,
+       (int64_t[]){ XGROUP_CREATE, 0 });
+    ck_assert_int_eq(read_group(kv, &empty), KV_REPLY_STREAMS);
+    ck_assert_int_eq(count_pending(kv, &me), 1);
+
+    op(kv, KV_OP_XCLAIM, (struct kv_argument[]){ GROUP, you, { zeros, 24 }, HIGHEST }, 5, none);
+    ck_assert_int_eq(count_pending(kv, &me), 0);
+    ck_assert_int_eq(count_pending(kv, &you), 1);
+
+    op(kv, KV_OP_XACK, (struct kv_argument[]){ GROUP, HIGHEST }, 3, none);
+    ck_assert_int_eq(count_pending(kv, &you), 0);
+    kv_free(kv);
+}
+END_TEST
+
 START_TEST(a_group_reads_the_highest_id_once)
 {
     struct counting counting = { .fill = 0xa5 };
@@ -435,6 +478,7 @@ int main(void)
                         (int)(sizeof(pinned) / sizeof(pinned[0])));
     tcase_add_loop_test(tc, about_trims_whole_batches, 0, (int)(sizeof(trims) / sizeof(trims[0])));
     tcase_add_test(tc, a_group_reads_the_highest_id_once);
+    tcase_add_test(tc, an_entry_leaves_its_consumer_when_claimed_or_acknowledged);
     tcase_add_loop_test(tc, a_backlog_is_given_in_parts, 0,
                         (int)(sizeof(backlogs) / sizeof(backlogs[0])));
     tcase_add_test(tc, a_part_of_a_stream_costs_no_more_than_that);

@@ -166,7 +166,7 @@ foreach name, libs : unit_tests
     planted = mutant_unit_libs['raft']
   elif name.startswith('storage') and libs.contains(storage_fixture)
     planted = mutant_unit_libs['storage']
-  elif libs.contains(kv_twin) or name in ['kv_collection', 'kv_elements']
+  elif libs.contains(kv_twin) or name in ['kv_collection', 'kv_elements', 'kv_streams']
     planted = mutant_unit_libs['kv']
   elif name == 'node_clock'
     planted = mutant_unit_libs['clock']
