@@ -795,7 +795,7 @@ END_TEST
 
 START_TEST(sizes_that_do_not_add_up_are_no_call)
 {
-    uint8_t bytes[CALL_TEXT_SIZE_MAX];
+    uint8_t bytes[CALL_TEXT_SIZE_MAX] = { 0 };
     struct kv_op op;
     size_t size = call_from_text("SET key value", bytes);
     for (size_t cut = 0; cut < size; cut++)
