@@ -51,6 +51,9 @@ def a_busy_leader_leads_until_it_dies(build):
             for first in range(0, 50_000, 5000):
                 client.ask("SADD", "set", *range(first, first + 5000))
             client.send(encode(["SINTERCARD", 1000, *["set"] * 1000]) * 2)
+
+            # The follower may still call it busy for a SADD, while the reads wait for their round.
+            eventually("the leader is in the command", lambda: leader.status(0.2) is None)
             eventually("the follower knows that it is busy", lambda: is_called_busy(leader, follower))
             until = time.monotonic() + BUSY_SECONDS
             done = call(cluster, "status", "-o", "json")
